@@ -23,8 +23,9 @@ use crate::state::given::{given, with_given};
 use crate::state::model::Kind;
 use crate::state::owners::databases;
 
-/// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
-/// is a document beside the folder of the table, which Trino wants empty.
+/// The greatest size of a staged table's metadata that travels in the command, in bytes. Longer
+/// metadata is written to a file. That file lies beside the table's folder and not in it, because
+/// Trino demands that the folder of a new table is empty.
 pub(super) const LOGGED_BYTES_MAX: usize = 256 << 10;
 
 impl Scope<'_> {
@@ -46,7 +47,7 @@ impl Scope<'_> {
         let effects = with_origin(request.location.as_ref());
         let (table, mut documents) = self.new_table(place, request, &mut random)?;
 
-        // The table has no rows, but its condition must fit its columns.
+        // The table has no rows yet, but a condition in its `rule.rows` must fit its columns.
         if let Err(halt) = self.check_rows(&RowChange::creating(place, &table, 1)) {
             return halt.into_step();
         }
@@ -120,14 +121,16 @@ impl Scope<'_> {
         request.properties = with_given(given(&place.warehouse), request.properties);
         let mut table = request.build(&location, &random.uuid(), self.now_ms())?;
         client_settings::check(&place.warehouse, None, &table.properties)?;
-        // The answer to a staging is not made from a document.
+        // Client settings are normally left out when the metadata file is made. A staged table is
+        // returned to the client without such a file, so remove them here.
         client_settings::remove(&place.warehouse, &mut table.properties);
         let folders = folders::empty_folders(&table.location);
         Ok((table, folders))
     }
 
-    /// Returns the location of a new object. Keeps the client's spelling if it wants a certain one,
-    /// unless that has two slashes in a row, which only some clients take for one.
+    /// Returns the location of a new object. A location that the client has `wanted` is kept as the
+    /// client wrote it. The exception is a path like `a//b`, which becomes `a/b`, because only some
+    /// clients take two slashes for one.
     pub(super) fn new_location(
         &self,
         Place { warehouse, namespace }: &Place,
@@ -138,7 +141,8 @@ impl Scope<'_> {
         check_name(name)?;
         let Some(location) = wanted else {
             let database = databases::folder(self.store, warehouse, namespace);
-            // The *spelling* is the way in which clients write the beginning of the URL.
+            // The *spelling* is how clients write the beginning of the URL, such as `file:/x` for
+            // `file:///x`.
             let spelling = databases::spelling(self.store, warehouse, namespace);
             return Ok(spelling.write(&folders::new_folder(&database, name, random)));
         };

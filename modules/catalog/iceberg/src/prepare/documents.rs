@@ -10,15 +10,17 @@ use crate::format::metadata::Table;
 use crate::format::metadata::properties::{METADATA_PATH, deletes_old_documents, is_compressed};
 use crate::state::model::{Properties, Warehouse};
 
-/// Returns the location of a new document. `folder` is that of its table or view. A table from the
-/// catalog 1.0.0 may name a path outside of the warehouse, where no frontend can write.
+/// Returns the location of a new document: in the folder that `write.metadata.path` names, or else
+/// below `folder`, the location of its table or view. A table from the catalog 1.0.0 may name a
+/// path outside of the warehouse. No frontend can write there, so that path is ignored.
 pub(super) fn location(
     warehouse: &Warehouse,
     folder: &str,
     properties: &Properties,
     name: &str,
 ) -> String {
-    // `resolve` gives a URL in *normal form*, in which locations can be compared.
+    // `resolve` gives a URL in *normal form*, in which locations can be compared. For example,
+    // `file:/x` becomes `file:///x`.
     let path = properties.get(METADATA_PATH).and_then(|path| folders::resolve(path).ok());
     let path = path.filter(|path| is_in(&format!("{path}/"), &warehouse.location));
     let path = path.unwrap_or_else(|| format!("{folder}/metadata"));
@@ -28,7 +30,8 @@ pub(super) fn location(
 
 /// Returns the documents, in normal form, that leave the metadata log with a commit and that the
 /// table wants deleted once the commit is applied. `replaced` is the location of `old`, and `own`
-/// are the folders that the table has for itself. A log may name any file, so nothing else goes.
+/// are the folders that the table has for itself. A metadata log may name any file, even another
+/// table's. So only metadata files in `own` are returned, and never `replaced`.
 pub fn obsolete_documents(
     (old, replaced): (&Table<'_>, &str),
     new: &Table<'_>,

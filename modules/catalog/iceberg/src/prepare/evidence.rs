@@ -55,12 +55,15 @@ impl Scope<'_> {
             summary.carry(&new.parts().structure());
         }
 
-        // Evidence makes the command larger, so it is added only if a rule will read it.
+        // Evidence makes the command larger, so it is added only if a rule will read it. A restore
+        // or merge may move the table to another database, so any binding in the catalog counts
+        // then.
         let is_bound = match cause {
             Cause::Restore => bindings::exist(self.store, warehouse.id),
             _ => self.is_bound(warehouse, target),
         };
-        // `rule.merge-only` reads the names of the updates, and lets no append pass.
+        // `rule.merge-only` needs the evidence for the names of the commit's updates. It needs none
+        // for an append, which it never lets pass.
         let is_protected = || {
             if summary.operation == "append" {
                 return false;
@@ -80,8 +83,9 @@ impl Scope<'_> {
                 }
                 (_, Metadata::Table(new)) => {
                     let found = Evidence::of_table(None, new, summary);
-                    // `moves` are the branches and tags that change. Without the old table, they
-                    // are known only for a new one.
+                    // `moves` are the branches and tags that change. For a new table, those are all
+                    // that it has. For an existing table whose old document is lost, they are
+                    // unknown.
                     let moves = if existing.is_none() { found.moves } else { None };
                     Evidence { moves, ..found }
                 }

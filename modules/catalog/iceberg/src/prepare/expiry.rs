@@ -90,7 +90,8 @@ impl Scope<'_> {
         // Choose the snapshots by the table's settings, which the order may override.
         let settings = around.with(object.id, Cow::Borrowed(&old.properties));
         let (mut policy, now_ms) = (settings.policy(), self.now_ms());
-        // The time for which a replaced metadata file stays in the metadata log.
+        // The time for which a replaced metadata file stays in the metadata log: the longer of the
+        // ages at which snapshots expire and unused files are deleted.
         let kept_ms = policy.age_ms.max((settings.file_age_us() / 1000).cast_signed());
         policy.keep = order.keep.unwrap_or(policy.keep);
         if let Some(before_us) = order.before_us {
@@ -102,14 +103,16 @@ impl Scope<'_> {
         // The ledger tells when each snapshot last stopped being a head, or else was added.
         let used_us = Ledger::of(self.store, object).uses(self.store, object.history.0);
         let used_ms = |id| (used_us(id) / 1000).cast_signed();
-        // A person who names a time means the creation of the snapshots, as in all engines.
+        // If the order names a time, snapshots expire by the time of their creation, as in all
+        // engines. Otherwise they expire by the time of their last use.
         let mut expiry = match order.before_us {
             Some(_) => old.expiry(&policy, now_ms)?,
             None => old.expiry_by_use(&policy, now_ms, Some(&used_ms))?,
         };
         let mut round = plan(&old, &mut expiry, &needed, self.context.time_us);
 
-        // As after the expiry of an engine, `keep` takes back what moments need.
+        // Apply the expiry like a commit that an engine has sent. `moments::keep` then puts back
+        // the snapshots that moments still need.
         let request = expiry.request();
         let commit = Commit::parse(request.as_bytes())?;
         let Some(mut new) = commit.change(&old, &object.metadata.location, now_ms)? else {
@@ -121,7 +124,7 @@ impl Scope<'_> {
 
         let earlier = moments::keep(self.store, table, &old, &mut new)?;
 
-        // Write no file if everything was taken back.
+        // Write no file if `keep` has put back all that the expiry removed.
         let is_same = new.snapshots.len() == old.snapshots.len()
             && new.holds().eq(old.holds())
             && new.own_refs() == old.own_refs();
@@ -157,7 +160,9 @@ fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) ->
     // Find the earliest time at which a further snapshot can go.
     let holds = || table.holds().map(|(_, id)| id);
     let waiting = expiry.snapshots.iter().copied().chain(holds());
-    // Time does not free a snapshot that the present needs. A commit does, and makes an expiry due.
+    // A snapshot that is current, or the head of a user's branch or tag, does not become free as
+    // time passes, so it sets no time for the next round. Only a commit frees it, and that commit
+    // makes an expiry due.
     let mut present = BTreeSet::new();
     if expiry.refs.is_empty() {
         present.extend(snapshots_of(&table.own_refs()).chain(table.current_snapshot_id));
@@ -169,7 +174,8 @@ fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) ->
     let held: Vec<_> = waiting.filter_map(until).collect();
     let is_free = |id: &i64| !needed.snapshots.contains_key(id);
     let by_policy = expiry.next_ms.and_then(|ms| u64::try_from(ms).ok()?.checked_mul(1000));
-    // A snapshot in a branch can only expire once its hold is gone.
+    // A snapshot in a branch can only expire once its hold is gone. So if the table has a hold that
+    // is no longer needed, another round is due at once.
     let by_holds = holds().any(|id| is_free(&id)).then_some(now_us);
     let next_us = held.iter().flatten().copied().chain(by_policy).chain(by_holds).min();
 

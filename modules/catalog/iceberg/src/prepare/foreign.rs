@@ -1,5 +1,6 @@
-//! Refuses a snapshot whose manifest list lies in the folder of another table. A reader with more
-//! privileges than the writer would take the rows of that table for those of this one.
+//! Refuses a snapshot whose manifest list lies in the folder of another table. Otherwise a writer
+//! of table A could point A at the files of table B, which the writer may not read. A reader who
+//! may read both would then get the rows of B as rows of A.
 //!
 //! Each commit that adds snapshots calls [`Scope::check_lists`], also one that creates its table.
 //! The check looks only at locations, and reads no file.
@@ -23,8 +24,9 @@ impl Scope<'_> {
         let mut path_owners = PathOwners::of_id(self.store, id);
         // `apply` decides whether the table gets the folders that this commit names.
         for folder in named_folders(table) {
-            // Only a merge tells the forks of one table apart. So for a fork, the parent folder
-            // counts, which has the table's forks of all branches.
+            // The forks of one table lie side by side in one parent folder, one for each
+            // incarnation of a branch. This check accepts that whole parent folder. Only the check
+            // of a merge refuses the files of another fork.
             path_owners.add(if branches::is_in_fork(&folder) {
                 folders::parent(&folder)
             } else {

@@ -48,7 +48,8 @@ pub(super) fn new_folders<'a>(store: &dyn ReadStore, action: &'a Action) -> BTre
         let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         let urls = paths.chain(is_chosen.then_some(&swap.location));
         let id = old.map(|old| old.id);
-        // Neither does a folder of which the state knows already whether others have files there.
+        // A folder needs no survey either if the state already tells whether others have files
+        // there.
         new.extend(
             urls.filter(|url| sharing::known(store, id, &swap.uuid, effects, url).is_none()),
         );

@@ -52,15 +52,16 @@ impl Scope<'_> {
         };
 
         let metadata = String::from_utf8(json).unwrap_or_default();
-        // `true` asks for the tag of the short form, which differs from that of the whole file.
+        // `true` asks for the `ETag` of the short form, which differs from that of the whole file.
         let etag = answer::etag(object, true);
         let answer = answer::shown(Some(location), &metadata, Some(etag), keys);
         Ok(Evaluation::Reply(Reply::http(answer)))
     }
 }
 
-/// Returns the same JSON without reading cold snapshots, or `Some(None)` if it is too long. The
-/// other cold items are copied unparsed. Returns `None` if the whole document must be read.
+/// Returns the JSON of the short form without reading the cold snapshots, or `Some(None)` if that
+/// JSON is too long. The other cold items are copied unparsed. Returns `None` if the whole document
+/// must be read.
 fn without_cold(outline: &Outline, held: &dyn Held) -> Option<Option<Vec<u8>>> {
     let thin = outline.thin(held, Wanted::default())?;
     // The thin table must have the snapshots of all branches and tags.

@@ -112,8 +112,9 @@ fn names(mapping: &Value) -> BTreeSet<MappedName<'_>> {
     found
 }
 
-/// Returns the initial default of a field in one spelling, because each client writes a schema in
-/// its own. `kind` is the type before any widening.
+/// Returns the initial default of a field as a text that can be compared. Clients write the same
+/// value differently, such as `1.5` and `1.50` for a decimal. `kind` is the field's type in the old
+/// schema, so that both defaults are read alike if the commit widens the type.
 fn default_of(field: &Value, kind: &str) -> Option<String> {
     let text = match &field["initial-default"] {
         Value::Null => return None,

@@ -39,7 +39,8 @@ pub struct Merger<'a> {
     pub branch: &'a Branch,
     /// True if the statement says `WITH APPENDS`, which allows a rebase of the branch's appends.
     pub with_appends: bool,
-    /// The demand of the statement's `IF VERSION` on the main catalog.
+    /// Set if the statement says `IF VERSION`. The main catalog must then get just what the diff of
+    /// the branch has shown.
     pub review: Option<Review>,
 }
 
@@ -57,7 +58,8 @@ impl Merger<'_> {
             return Err(too_large());
         }
 
-        // Without the turn, commits to a busy table could outdate each attempt of the merge.
+        // The *turn* is a table's advisory lock. Without it, commits to a busy table could outdate
+        // each attempt of the merge.
         self.take_turn(plan)?;
         let made = match self.batch(store, steps) {
             MergeBatch::Read { reached, .. } if reached < steps.len() => return Err(too_large()),
@@ -102,7 +104,9 @@ impl Merger<'_> {
         Ok(Evaluation::Write(Writing { claims: Vec::new(), owned, documents, then }))
     }
 
-    /// Prepares the next command of a large merge. With `is_alone`, the command has one object.
+    /// Prepares the next command of a large merge, whose publication has this `number`. With
+    /// `is_alone`, the command has only one object. The caller asks for that after a refusal for
+    /// size, because the files of other tables may have taken the room that the first table needs.
     ///
     /// # Errors
     /// Fails if the merge is impossible.
@@ -160,7 +164,8 @@ impl Merger<'_> {
         self.open_keys(plan).map(|keys| keys.text)
     }
 
-    /// Returns the note on vended credentials of the branch that outlast the merge.
+    /// Returns the warning about storage credentials that engines got for the branch, and that are
+    /// still valid after the merge.
     pub fn open_keys(&self, plan: &MergePlan) -> Option<keys::OpenKeys> {
         keys::open((self.scope.context, self.scope.store), (self.warehouse, self.branch), plan)
     }

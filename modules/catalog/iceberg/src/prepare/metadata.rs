@@ -36,9 +36,9 @@ pub const SHRINK: &str =
 #[expect(clippy::large_enum_variant, reason = "a request has few of them at a time")]
 #[derive(Clone)]
 pub enum Metadata<'a> {
-    /// That of a table.
+    /// The metadata of a table.
     Table(Table<'a>),
-    /// That of a view.
+    /// The metadata of a view.
     View(View<'a>),
 }
 
@@ -49,21 +49,23 @@ pub enum Before<'b, 'a> {
     Nothing,
     /// The document that a commit changes.
     Document(&'b Metadata<'a>),
-    /// Another history, of which the new document keeps these properties.
+    /// The new document replaces the table's whole history, as a registration does. These are the
+    /// properties that the table has already, whose paths are not checked again.
     Replaced(&'b Properties),
 }
 
 /// The document to which a pointer will change. Its swap has no [`Effects`] of the request yet.
 pub struct NextDocument {
     pub swap: Swap,
-    /// Empty if the host splices the document, or if it exists.
+    /// The bytes to write. Empty if the file exists already, or if the host *splices* it: puts it
+    /// together from new text and byte ranges of the previous file.
     pub content: Vec<u8>,
     /// The folders that the properties `write.*.path` name.
     pub paths: Vec<Path>,
     /// The facts about a table's file, for maintenance.
     pub size: Option<Size>,
-    /// The byte ranges of the old items in a large file. The host *splices* the next file from
-    /// them.
+    /// The byte ranges of the old items in a large file, from which the host can splice the next
+    /// file.
     pub outline: Option<Outline>,
 }
 
@@ -177,9 +179,9 @@ impl<'a> Metadata<'a> {
         Ok(paths)
     }
 
-    /// Checks a document of another catalog. Gives a table a UUID if it has none, which only old
-    /// tables of format version 1 do. Returns whether `document`, from which it was read, was
-    /// complete.
+    /// Checks the metadata of a file that is registered, and fills in what the file lacks. For
+    /// example, an old table of format version 1 may have no UUID. Returns true if `document`, the
+    /// JSON from which the metadata was parsed, lacked nothing.
     ///
     /// # Errors
     /// Fails if the document contradicts itself or has an invalid UUID.
@@ -196,7 +198,8 @@ impl<'a> Metadata<'a> {
                 }
             }
         }
-        // Records and events contain the UUID. A long one would make them too large for a drop.
+        // Records and events contain the UUID. An arbitrarily long text in its place could make
+        // them so large that the table could not be dropped.
         match parse_uuid(self.uuid()) {
             Some(_) => Ok(is_complete),
             None => Err(Refusal::new(Reason::Invalid, "The metadata has an invalid UUID")),
@@ -214,8 +217,9 @@ impl<'a> Metadata<'a> {
     fn summary(&self, old: Option<&Self>) -> Result<Summary, Refusal> {
         let of_table = |old, new| {
             let mut summary = Summary::of_table(old, new)?;
-            // Add the summary's extension. `false` assumes that the state has had one for this
-            // table.
+            // Add the summary's *extension*: the branches and tags, and the counts of deletes.
+            // `false` assumes that the state knows the table's branches and tags, so that they are
+            // listed only if they change.
             summary.attach(old, new, false);
             Ok::<_, Refusal>(summary)
         };
@@ -253,7 +257,8 @@ impl<'a> Metadata<'a> {
             return Ok(new.swap(warehouse, target, number, before, random)?.carrying(&proof));
         }
 
-        // The comparison comes first, so that its memory is free again for the document.
+        // `announce` compares the old metadata with the new. It runs before the JSON is made, so
+        // that the two steps do not need their memory at the same time.
         let mut next = self.announce(warehouse, target, number, before, random)?;
         let mut content = match self {
             Self::Table(table) if table.is_thin() => unreachable!("a thin table is spliced"),
@@ -294,8 +299,9 @@ impl<'a> Metadata<'a> {
         Some(table.measure(bytes))
     }
 
-    /// Returns the exchange of the pointer to a document that exists. `folder` is the location in
-    /// normal form. The pointer gets the spelling of the table or view.
+    /// Returns the swap to a document that exists. `folder` is the location of the table or view in
+    /// normal form, such as `file:///x`. If the metadata spells its location as `file:/x`, the
+    /// pointer is spelled that way too.
     ///
     /// # Errors
     /// Fails if the content is invalid.

@@ -3,8 +3,8 @@
 //!
 //! A restore runs a [`Probe`] before it brings a state back, and a table merge runs one to learn
 //! whether a replaced table was readable. The probe takes samples: the metadata file, the manifest
-//! list and, for a table that was away, the last manifest. The caller repeats [`Probe::next_read`]
-//! until no read is left.
+//! list and, for a table that was dropped or replaced, the last manifest. The caller repeats
+//! [`Probe::next_read`] until no read is left.
 
 use quorate_avro::{Budget, lists};
 use quorate_guest::folders::{is_empty, survey};
@@ -17,7 +17,8 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::state::model::{Kind, Object};
 use crate::state::owners::path_owners::{LocatedFile, PathOwner, PathOwners};
 
-/// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
+/// The greatest size of a manifest list that the probe parses, and the size limit of its first,
+/// optional read of a manifest, in bytes.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// A state of a table or view that is about to become the present one.
@@ -74,9 +75,9 @@ impl Probe<'_> {
         let manifest = last_manifest(scope, &list).and_then(|path| self.own(scope, &path));
         let Some(manifest) = manifest else { return Ok(None) };
 
-        // The first read is optional, which leaves nothing in the cache, but takes a slow store for
-        // a missing file. So only a second read, which is not optional, proves that the file is
-        // gone.
+        // The first read of the manifest is *optional*: it leaves nothing in the host's cache, but
+        // it gives no content if the store is merely slow. So only a second read, which is not
+        // optional, proves that the file is gone.
         let mut reads = scope.documents.iter().filter(|read| read.location == manifest);
         let optional_bytes_max = match (reads.next(), reads.next()) {
             (None, _) => Some(FILE_BYTES_MAX),
@@ -109,8 +110,8 @@ impl Probe<'_> {
         let mut path_owners = PathOwners::of_table(scope.store, self.source);
         path_owners.add(&self.probe_location());
         let LocatedFile { url, owner } = path_owners.locate(location)?;
-        // Only these two are reserved for the table: its own folders, and on a branch those in
-        // main.
+        // Only two kinds of folders are reserved for the table: its own folders and, on a branch,
+        // the folders that it has in the main catalog.
         match owner {
             PathOwner::Exclusive | PathOwner::Inherited => Some(url),
             PathOwner::Claimed

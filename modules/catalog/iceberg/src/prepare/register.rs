@@ -30,7 +30,8 @@ use crate::state::keys;
 use crate::state::model::{Kind, Object, Pointer, Properties};
 use crate::state::rules::{self, Switches};
 
-/// The number of values in a registered document. Real ones of the largest size have two thirds.
+/// The greatest number of JSON values in a registered document. Real documents of the largest
+/// allowed size have about two thirds as many.
 const VALUES_MAX: usize = 24_000_000;
 
 impl Scope<'_> {
@@ -40,8 +41,9 @@ impl Scope<'_> {
     /// A document that is compressed, that lacks something, or that is not in the folder of its
     /// table is copied there. So deleting the files of another table does no harm to this one.
     ///
-    /// An import makes no exception from a rule, although its user may: the properties are those of
-    /// another catalog's users.
+    /// With `is_import`, the table loses each rule property that is weaker than the rules of its
+    /// new place. That holds even if the caller may make such exceptions, because the users of
+    /// another catalog have set those properties, and not the caller.
     ///
     /// # Errors
     /// Fails if the document does not exist or is invalid, or if it or its table are not in the
@@ -185,7 +187,8 @@ impl Scope<'_> {
         names
     }
 
-    /// Returns the properties of the document at `location` that a table or view has already.
+    /// Returns the properties of the new document at `location` that the table or view has already,
+    /// with the same values. If `location` is the table's present document, those are all of them.
     fn kept(&self, object: &Object, location: &str, new: &Metadata<'_>) -> Properties {
         let stored = keys::definition(self.store, object).properties;
         let mut kept = new.properties().clone();
@@ -204,8 +207,9 @@ impl Scope<'_> {
         rules::keeps_columns(&[&own, &around.properties, &warehouse.properties])
     }
 
-    /// Notes the columns that a table or view loses when it is replaced. Without its document, only
-    /// the columns of its definition are known: registering repairs a table whose file is gone.
+    /// Notes in the swap the columns that a table or view loses when it is replaced. The old
+    /// document may be gone, because registering is the way to repair such a table. The old columns
+    /// then come from the definition in the state, and are compared by name alone.
     fn compare(
         &self,
         object: &Object,

@@ -29,12 +29,15 @@ pub(crate) mod large;
 const REPLACED: &str = "it was registered again since. Its earlier files are gone if an engine has \
                         removed orphan files meanwhile";
 
-/// The exchange of a pointer, and the new document.
+/// The swap that points the object at its new document, and the content of that document.
 type Written = (Swap, Vec<u8>);
 
 impl<'a> Scope<'a> {
-    /// Returns the document that gives `now` the content of `then`, its record at a moment.
-    /// `source` is the record whose document has that content. The host has read both documents.
+    /// Returns the document that gives a table or view its content at a moment. `now` is its
+    /// present record, and `then` its record at the moment. `source` is the record whose document
+    /// still has that content: usually the present one, but an earlier one for a view that has
+    /// changed or a table that was registered again. The host has read the documents of `now` and
+    /// `source`.
     ///
     /// # Errors
     /// Fails if a document is gone or damaged, or lacks something of that time.
@@ -97,9 +100,9 @@ impl<'a> Scope<'a> {
             new.keep_documents(&old, || pinned(self.store, warehouse, now));
             new.revive_heads();
 
-            // The new document removes no snapshot, so a tag that is created before the command is
-            // applied cannot miss one. `Earlier` has the values that this change replaces, for time
-            // travel.
+            // The new document removes no snapshot. So if a catalog tag is created before the
+            // command is applied, all snapshots of that tag are still there. `Earlier` has the
+            // values that this change replaces, for time travel.
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;
 

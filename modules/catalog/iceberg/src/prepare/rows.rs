@@ -38,6 +38,7 @@ mod moves;
 const DESCRIBED_MAX: usize = 100;
 /// The size of the statistics of all tables in a request, in bytes.
 const STATISTICS_BYTES_MAX: usize = 64 << 10;
+/// The reason for the unknown verdict after a change of the name mapping.
 const REMAPPED: &str =
     "the new name mapping may give stored rows other values. Only add names to it";
 
@@ -105,7 +106,8 @@ impl Scope<'_> {
         });
         let [not_null, next_not_null] = sides.map(|it| NOT_NULL.value_for(&switches, it).is_some());
         let describes = STATISTICS.value_for(&switches, sides[0]).is_some();
-        // `inherited` is a digest of the checks from database and catalog. `apply` compares it.
+        // `inherited` is a digest of the checks from database and catalog. `apply` compares it with
+        // the checks that are in force then, which may have changed.
         let mut found = Findings { inherited: inherited(&switches), ..Findings::default() };
         if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
             return Ok(found);
@@ -114,7 +116,8 @@ impl Scope<'_> {
         let adds_several = old.is_some_and(|old| new.snapshot_count() > old.snapshot_count() + 1);
         // The catalog has made lists for several snapshots, so a rebase has joined several appends.
         if describes && adds_several && !change.lists.is_empty() {
-            // A sum would hide one writer's rows. The first append is now evaluated alone.
+            // Rules must see the statistics of each append, and a sum would hide those of a single
+            // writer. After this refusal, the first append is evaluated again without the others.
             let message = "Rules get the statistics of each append alone";
             return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
         }
@@ -204,7 +207,8 @@ fn check_fit<'t>(mut terms: impl Iterator<Item = &'t Term>, schema: &Schema) -> 
     })
 }
 
-/// Returns the tests for the columns that a table has, and the verdict on those of a wrong type.
+/// Turns terms into tests, and skips a term whose column the table lacks. The verdict is unknown if
+/// a term does not fit the type of its column.
 fn tests_of<'t>(
     terms: impl IntoIterator<Item = &'t Term>,
     schema: &Schema,
@@ -219,8 +223,9 @@ fn tests_of<'t>(
     (tests, verdict)
 }
 
-/// Returns a verdict against a change of the schema after which a term of the condition no longer
-/// names the column that it has checked.
+/// Returns a verdict against a change of the schema that takes a checked column out of the
+/// condition's reach. For example, `price > 0` would no longer check a column that is renamed from
+/// `price` to `cost`.
 fn keeps_columns(
     (terms, old): (&[Term], &Schema),
     (next_terms, new): (&[Term], &Schema),

@@ -61,7 +61,8 @@ pub(super) struct SourceMetadata<'s, 'm> {
 }
 
 impl SourceMetadata<'_, '_> {
-    /// Stops unless a commit may be applied to this metadata: see [`Thin::decides`].
+    /// Stops with `CommitStop::Cold` if the table is thin, and its cold items could change the
+    /// result of the commit. See [`Thin::decides`].
     pub(super) fn decides(&self, commit: &Commit<'_>) -> Passed<()> {
         let (Some((thin, held)), Metadata::Table(table)) = (self.thin, self.metadata) else {
             return Ok(());
@@ -122,8 +123,9 @@ impl<'a> Scope<'a> {
         outline.thin(&held, Wanted { schemas, ..Wanted::default() })
     }
 
-    /// Returns the next document of `object`, with the content `new`. The host splices that of a
-    /// thin source, unless the change reaches into its cold items.
+    /// Returns the next document of `object`, with the content `new`. If the source is thin, the
+    /// host splices the document. If the change then touches cold items, this stops with
+    /// `CommitStop::Cold`.
     pub(super) fn exchange<'m>(
         &self,
         (warehouse, object): (&Warehouse, &Object),
@@ -138,8 +140,9 @@ impl<'a> Scope<'a> {
 
         let mut next = self.next_document((warehouse, object), source, new, random)?;
 
-        // The state has no branches and tags of this table yet, or on a branch only the inherited
-        // ones. So the summary must list them all.
+        // The summary normally lists the table's Iceberg branches and tags only if they change. It
+        // must list them in any case if the state has none stored for this table, or if this is the
+        // table's first commit on a branch of the catalog (`forks`).
         let forks = branches::of(self.store, warehouse).is_some_and(|it| !it.has_written(object));
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new)
             && (forks || !TABLE_REFS.contains(self.store, &object.history.0))

@@ -39,8 +39,10 @@ impl Scope<'_> {
         // succeed, or the client would delete the table's files.
         let existing = keys::object(self.store, place.namespace.id, name);
         if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
-            // The creator may lack SELECT, so it gets the answer only for a while. That is the time
-            // for which the catalog keeps answers to repeated requests.
+            // The answer to a retry shows the table's metadata, but the creator may lack SELECT. So
+            // the privilege is not checked if the same user repeats the same request while the
+            // table is young: within the time for which the catalog keeps answers to repeated
+            // requests.
             let is_young = clock::age_us(self.store, self.context.time_us)
                 < object.created.time_us + LIFETIME_US;
             // A retry is among the table's last requests, or assigns the UUID that the table has.
@@ -65,7 +67,8 @@ impl Scope<'_> {
         // Refuse properties that would steer other clients, such as `s3.endpoint`.
         client_settings::check(&place.warehouse, None, &table.properties)?;
 
-        // The files of a snapshot are written already, and cannot move to a branch.
+        // On a branch, replace the locations that point into the main catalog. That is impossible
+        // if the commit has a snapshot, because the client has written the files already.
         if !commit.adds_snapshots() {
             let mut wanted = Some(std::mem::take(&mut table.location));
             self.keep_to_branch(&place.warehouse, &mut wanted, &mut table.properties);

@@ -13,8 +13,9 @@
 //! - `review` has the further conflicts of a merge with `IF VERSION`.
 //!
 //! A *swap* is the part of a command that points an object at a new metadata file. The *base* is
-//! the metadata of `then`. The *route* says where `main` goes: it stays, *follows* the fork, or
-//! gets a *replay*, which is the rebase of the branch's appends.
+//! the metadata of `then`. The *route* says where the table's Iceberg branch `main` goes: it stays,
+//! *follows* the fork to the fork's snapshot, or gets a *replay*, which is the rebase of the
+//! branch's appends. In messages for users, "main" means the lake.
 
 use std::collections::BTreeMap;
 
@@ -197,6 +198,7 @@ impl TableMerge<'_> {
             let sides = 1 + usize::from(inherited.is_some());
             return 2 * sides + snapshots.min(MANIFESTS_MAX) as usize;
         }
+        // Two documents, the lists of lake, base and fork, and the manifests.
         5 + (snapshots * MANIFESTS_PER_SNAPSHOT).min(MANIFESTS_MAX) as usize
     }
 }
@@ -295,7 +297,8 @@ impl Scope<'_> {
         let (lake, mut base) = (lake?, base?);
         let mut warnings = Vec::new();
 
-        // A branch shows a view without this path, which must not count as a change by the branch.
+        // A branch shows a view without `write.metadata.path`. Remove that property from the base
+        // too, or its absence would count as a change by the branch.
         base.properties.remove(METADATA_PATH);
         let wanted = lake.merged([&base, &fork?], &mut warnings)?;
 
@@ -322,9 +325,9 @@ impl Scope<'_> {
             review::check_columns(sides)?;
         }
 
-        // The merged table will own the parent of its forks' locations. The checks must already be
-        // allowed to read manifests there. So add it to the earlier locations (`left`) of a copy of
-        // the record.
+        // All forks of a table lie in one parent folder, which the table will own after the merge.
+        // The checks must read manifests there already now. So they get a copy of the record that
+        // has this folder among its earlier locations (`left`).
         let mut owner = now.clone();
         owner.left.push(folders::parent(&table_merge.fork.location).to_owned());
         let (namespace, object) = (now.namespace, Some(&owner));
@@ -334,7 +337,9 @@ impl Scope<'_> {
         let (route, documents) = self.route(table_merge, (now, &in_lake), sides, random)?;
         let mut old = lake.clone();
         if matches!(route, MergeRoute::Follows) {
-            // The files that a compaction has replaced come back, but their rows are not new.
+            // The lake may have compacted the table since the base. Following the fork brings the
+            // replaced files back, but their rows are not new. So the checks compare the result
+            // with the base's snapshot, and not with the lake's.
             old.current_snapshot_id = sides.base.current_snapshot_id;
         }
 
@@ -353,9 +358,9 @@ impl Scope<'_> {
         // The metadata log keeps the files that backups and moments need.
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
 
-        // The new document removes no snapshot, so a tag that is created before the command is
-        // applied cannot miss one. `Earlier` has the values that this change replaces, for time
-        // travel.
+        // The new document removes no snapshot. So if a catalog tag is created before the command
+        // is applied, all snapshots of that tag are still there. `Earlier` has the values that this
+        // change replaces, for time travel.
         let earlier = Some(Box::new(Earlier::of(lake, &new)));
         let effects = Effects { needs, earlier, ..Effects::default() };
         let results = Results { effects, findings, ..Results::default() };
@@ -413,7 +418,8 @@ impl Scope<'_> {
     ) -> Result<(), MergeInterruption> {
         let on_branch = RowChange { old: Some(sides.base), new: sides.fork, ..*in_lake };
         match self.check_whole(table_merge, &on_branch) {
-            // Programs know each failed rebase onto other rows as a conflict.
+            // If the lake has changed rows, clients expect each failure of the rebase to be a
+            // conflict. So a lost file is reported as one too.
             Err(MergeInterruption::Stage(CommitStop::Refused(why)))
                 if why.reason == Reason::NoFile && sides.has_lake_written =>
             {

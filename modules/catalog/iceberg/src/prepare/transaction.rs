@@ -35,7 +35,9 @@ impl Scope<'_> {
         let mut random = self.random();
         let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
         let (mut unchanged, mut refusal) = (Vec::new(), None);
-        // After a success, a client deletes the files of the snapshots that it has removed.
+        // `expires` is true if a commit that is not applied yet removes snapshots. After a success,
+        // the client deletes the files of those snapshots, so a success must not be reported
+        // falsely.
         let (mut is_repeated, mut expires) = (false, false);
 
         // The loop goes on after a missing file or a refusal. So one round of reads serves all
@@ -47,13 +49,15 @@ impl Scope<'_> {
             expires |= !is_done && commit.removes_snapshots();
             match prepared {
                 Ok(Prepared::Read(locations)) => missing.extend(locations),
-                // The answer tells whether its requirements hold, so the caller must be allowed to
-                // load the table. `apply` checks that it still has this version.
+                // This commit changes nothing, but the answer reveals whether its requirements
+                // hold. So the caller must be allowed to load the table. `apply` checks that the
+                // table still has this version.
                 Ok(Prepared::Unchanged(object)) => match self.check_load(&object) {
                     Ok(()) => unchanged.push((object.id, object.version)),
                     Err(why) => refusal = refusal.or(Some(why)),
                 },
-                // All tables of a transaction change together, so the others were changed too.
+                // This very request was applied to the table before. All tables of a transaction
+                // change together, so the whole transaction is done.
                 Ok(Prepared::Repeated(object)) if self.is_recent(&object, commit) => {
                     return Ok(None);
                 }
@@ -62,7 +66,8 @@ impl Scope<'_> {
                     documents.extend(written);
                     swaps.push(*swap);
                 }
-                // A lost race is counted only in a transaction of one table.
+                // The commit has lost against another commit, and this command counts the conflict
+                // and refuses. That happens only in a transaction of one table.
                 Ok(counted @ Prepared::Write(..)) => return Ok(Some(counted)),
                 Err(why) => refusal = refusal.or(Some(why)),
             }
@@ -79,7 +84,9 @@ impl Scope<'_> {
             return Ok(Some(Prepared::Read(missing)));
         }
 
-        // A retry gets a success, unless that would be untrue for the snapshots of another table.
+        // Some table has the snapshots of its commit already, so the request looks like a retry and
+        // gets a success. That success would be false if another table still has snapshots to add
+        // or to remove.
         if is_repeated {
             let adds = swaps.iter().any(|swap| !swap.summary.added.is_empty());
             if adds || expires {

@@ -22,30 +22,32 @@ use crate::state::model::{Object, Pointer};
 pub(crate) enum Served {
     /// This document must be read first.
     Read(String),
-    /// The stored one.
+    /// The document to which the catalog points.
     Stored,
-    /// A copy without those properties, and its content if the store lacks it.
-    /// Some clients read only the file.
+    /// A copy without the properties that steer clients, and its content if the store lacks it. The
+    /// copy must exist as a file, because some clients ignore the metadata in the answer and read
+    /// the file.
     Copy(Pointer, Documents),
 }
 
 impl Scope<'_> {
     /// Chooses the document of a table or view for an answer.
     ///
-    /// The name of a copy follows from its content, so all loads share one file. It is an orphan
-    /// to a clean, and the next load writes it again.
+    /// The name of a copy follows from its content, so all loads share one file. No table refers to
+    /// the copy, so the removal of orphan files may delete it. The next load then writes it again.
     pub(crate) fn served(&self, catalog: &str, object: &Object) -> Result<Served, Refusal> {
-        // The credentials of a sandbox can replace the file that its reviewer loads. A *sandbox* is
-        // a branch, whose writer has credentials for its folders. A *reviewer* reads the branch
-        // before a merge. So read the file past the host's cache; `metadata` checks its digest.
+        // The writer of a branch has credentials for its folders, and could overwrite the metadata
+        // file there. Somebody who reviews the branch before a merge must not get such a file. So
+        // read the file past the host's cache; `metadata` then checks its digest.
         if branches::is_within(&object.location) && self.metadata(&object.metadata)?.is_none() {
             parts::read_anew(self.store, &object.metadata.location);
             return Ok(Served::Read(self.to_read(object)));
         }
 
         // Try the cheap proofs that the file is harmless first: the state, then the thin table.
-        // `CHECKED` marks the files that were checked when they were committed. A `Plain` one has
-        // no such property. Any other may have those that the catalog had then, and may have lost
+        // `CHECKED` marks the files that were checked when they were committed. A file that is
+        // marked `Plain` has no property that steers clients. Another marked file may have such a
+        // property because the catalog had the same setting then, but the catalog may have changed
         // since.
         let mark = CHECKED.get(self.store, &object.id);
         if mark == Some(Mark::Plain) {
@@ -78,7 +80,8 @@ impl Scope<'_> {
         let content = match &mut new {
             Metadata::View(view) => view.to_json(),
             Metadata::Table(table) => {
-                // An engine would take the stored file for an orphan otherwise.
+                // Add the stored file to the copy's metadata log. Otherwise an engine that has
+                // loaded the copy would take the stored file for an orphan, and could delete it.
                 table.remember_document(stored);
                 table.to_json()?
             }

@@ -124,8 +124,10 @@ fn revived(
         return Ok(None);
     }
 
-    // A lost vector does harm only if its data file is still live. A file of a removed manifest can
-    // only be in a new manifest, which spares a compaction the reading of all others.
+    // A lost vector does harm only if its data file is still live. If that file was in a removed
+    // manifest, it can only be live in a new manifest. `elsewhere` keeps the files that were in no
+    // removed manifest. If there are none, as after a compaction, the unchanged manifests need not
+    // be read.
     let mut elsewhere = lost.clone();
     visit(
         manifest_reader,

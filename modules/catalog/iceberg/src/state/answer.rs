@@ -64,8 +64,9 @@ pub(crate) fn naming(mut answer: HttpAnswer, left_out: &[String]) -> HttpAnswer 
     answer
 }
 
-/// Returns metadata that no document has: the first metadata of a staged table, without a location
-/// and an `ETag`, or a part of a document.
+/// Returns an answer with metadata that no file has in this form, so that the JSON is passed as
+/// text. Examples are the first metadata of a staged table, which has no `location` and no `etag`,
+/// and a table without its old snapshots.
 pub fn shown(
     location: Option<&str>,
     metadata: &str,
@@ -81,8 +82,11 @@ pub fn shown(
     with_config(vec![BodyPart::Bytes(out.into_bytes())], etag, keys)
 }
 
-/// Returns the metadata of a table at a moment. DuckDB uses a single credential only below the
-/// `location`, where a moment has no files. With a second one, it follows their prefixes.
+/// Returns the metadata of a table at a moment.
+///
+/// If an answer has a single credential, DuckDB uses it only below the table's location, and the
+/// location that is shown for a moment has no files. If there are several, DuckDB uses each for its
+/// prefix. So the answer gets a second, dummy credential.
 pub(crate) fn of_moment(
     location: &str,
     json: &str,
@@ -138,14 +142,15 @@ fn signer_config(path: &str) -> BodyPart {
     // PyIceberg and older releases of Java's library know only this name.
     out.field("s3.signer.endpoint").string(path);
     out.field("s3.signer").string("S3V4RestSigner");
-    // The default files of PyIceberg ignore the signer.
+    // PyIceberg's default `FileIO` ignores the signer, so choose one that uses it.
     out.field("py-io-impl").string("pyiceberg.io.fsspec.FsspecFileIO");
     out.close('}');
     BodyPart::Bytes(format!(",\"config\":{}}}", out.finish()).into_bytes())
 }
 
-/// Returns the signature of a request. Java's library uses a `private` one for 30 seconds, for all
-/// requests with the same method and URI.
+/// Returns the answer with the signature for a request to S3. With `cache-control: private`, Java's
+/// library reuses a signature for 30 seconds, for all requests with the same method and URI. Only
+/// reads get that header.
 pub(crate) fn signature(request: S3Request) -> HttpAnswer {
     let reuse = if ["GET", "HEAD"].contains(&&*request.method) { "private" } else { "no-store" };
     let [open, close] = ["{", "}"].map(|brace| BodyPart::Bytes(brace.into()));

@@ -13,7 +13,8 @@ pub use crate::format::appends::{Appended, Further, Tally, name_of};
 use crate::shared::keys::tag;
 
 const SECOND_US: u64 = 1_000_000;
-/// The number of conflicts of a table that are counted in a second. Each takes a command.
+/// The greatest number of conflicts of one table that are counted in a second. There is a limit
+/// because counting a conflict logs a command.
 const SAMPLES_MAX: u64 = 10;
 /// The pause that ends a series of conflicts, in seconds: a week.
 const PAUSE_S: u64 = 7 * 86_400;
@@ -32,7 +33,8 @@ pub struct Counts {
     pub series: u64,
     /// The second of the last conflict, since 1970, and the number of conflicts in that second.
     pub second: (u64, u64),
-    /// The appends that got another place in the history than their clients had chosen.
+    /// The appends that the catalog has rebased onto another snapshot than their clients had
+    /// chosen.
     pub merged: u64,
     /// The appends that the check has accepted because it could not read their lists.
     pub unchecked: u64,
@@ -42,7 +44,9 @@ pub struct Counts {
 versioned!(struct Counts { 1 = { conflicts, series, second, merged, unchecked, last } });
 
 impl Counts {
-    /// Returns whether a conflict at this time is counted. The clock may be behind that of the log.
+    /// Returns whether a conflict at this time is still within the limit for its second. If
+    /// `now_us` is earlier than the last counted conflict, the limit of that conflict's second
+    /// applies.
     pub fn has_room(&self, now_us: u64) -> bool {
         now_us / SECOND_US > self.second.0 || self.second.1 < SAMPLES_MAX
     }

@@ -1,9 +1,12 @@
-//! Branches of a whole catalog. A branch is a tag and a *layer*: the rows that it has changed.
+//! Branches of a whole catalog. A branch consists of a catalog tag, which keeps the point in time
+//! at which the branch began, and a *layer*: the rows that the branch has changed.
 //!
-//! The *lake* is the main catalog, from which the branch was made. [`Branched`] reads the layer,
-//! and else the lake at the *moment* (point in time) of the tag. So the code for the lake serves a
-//! branch unchanged. An *incarnation* of a branch lasts until the next merge, and has its own layer
-//! and folders. `docs/internals/branches.md` has the design.
+//! The *lake* is the main catalog, from which the branch was made. [`Branched`] reads a row from
+//! the layer, or else from the lake at the *moment* (point in time) of the catalog tag. So the code
+//! for the lake serves a branch unchanged. An *incarnation* of a branch lasts until the next merge,
+//! and has its own layer and folders. `docs/internals/branches.md` has the design.
+//!
+//! In this table, a *tag* is something else: the first byte of a key, which names the kind of row.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -45,7 +48,7 @@ pub use store::Branched;
 const CURRENT: Table<u8, Branch> = Table::new(tag::CURRENT_BRANCH);
 
 impl Branch {
-    /// Returns the key in [`BRANCHES`], which is also the key of the tag.
+    /// Returns the key in [`BRANCHES`], which is also the key of the branch's catalog tag.
     pub fn key(&self) -> (u64, String) {
         (self.warehouse, self.name.clone())
     }
@@ -83,7 +86,8 @@ impl Branch {
         )
     }
 
-    /// Returns whether a client names a folder that only the lake could give out.
+    /// Returns whether a location lies in the lake's part of the warehouse: within the warehouse,
+    /// but outside of the folder that is reserved for branches.
     pub fn is_of_lake(&self, location: &str) -> bool {
         // A free URL lies outside of the folder that the warehouse reserves for branches.
         let is_free = |url: &str| folders::check_outside(&self.warehouse_location, url).is_ok();
@@ -115,8 +119,9 @@ impl Branch {
         grants.any(|grant| grant.privileges.has(ObjectPrivilege::Usage))
     }
 
-    /// Fails while a merge in steps relies on the branch. A merge whose lock has lapsed finds the
-    /// change of the branch at its next step.
+    /// Fails while a merge of several commands holds its lock, because the branch must not change
+    /// between those commands. Once the lock has lapsed, the branch may change, and the merge
+    /// notices the change at its next step.
     pub fn check_unfrozen(&self, store: &dyn ReadStore, now_us: u64) -> Result<(), Refusal> {
         // A merge in steps is an atomic publish, and `merging` is the number of its lock.
         let lock = self.merging.and_then(|number| Lock::of(store, number));
@@ -132,8 +137,9 @@ pub fn all(store: &dyn ReadStore, warehouse: u64) -> impl Iterator<Item = Branch
     BRANCHES.scan_prefix(store, &warehouse).map(|(_, branch)| branch)
 }
 
-/// Returns the prefix of `catalog@branch`, in which no client encodes a character. An engine keeps
-/// its prefix while the branch is dropped and created again, so the prefix has only names.
+/// Returns the `{prefix}` of the REST paths for `catalog@branch`. It has no character that a client
+/// would percent-encode. An engine keeps using its prefix when the branch is dropped and created
+/// again, so the prefix consists of names, and has no id.
 pub fn prefix(name: &str) -> String {
     escaped(name).replace('@', INFIX)
 }
@@ -144,7 +150,7 @@ pub fn current(store: &dyn ReadStore) -> Option<Branch> {
 }
 
 /// Works as [`current`] for a warehouse of the store. Only a branch has `@` in its name, so the
-/// lake saves the read.
+/// store is not read for the lake.
 pub fn of(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<Branch> {
     if warehouse.name.contains('@') { current(store) } else { None }
 }

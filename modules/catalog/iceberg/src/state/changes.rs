@@ -58,9 +58,11 @@ pub struct Event<'a> {
     pub summary: Option<&'a Summary>,
     /// The name that the object had before it was renamed.
     pub old_name: Option<&'a str>,
-    /// The position that a restore goes back to, and the one before the restore.
+    /// For a restore, two catalog versions: the one to which it goes back, and the one just before
+    /// the restore.
     pub restored: Option<[&'a str; 2]>,
-    /// The name of a commit rule, and its warning or what it is bound to.
+    /// The name of a commit rule, and a text: the rule's warning or, if the event is about the rule
+    /// itself, its `USING` clause.
     pub rule: Option<[&'a str; 2]>,
 }
 

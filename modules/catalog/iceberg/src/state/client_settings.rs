@@ -4,9 +4,9 @@
 //! table. It is allowed only if the catalog has the same setting. Requests are refused by
 //! [`check`], and [`remove`] cleans the metadata that comes from elsewhere.
 //!
-//! No new metadata file (*document*) has such a property, but one of an earlier release may. The
-//! table's definition in the state cannot tell, because it may lack properties. So a load reads
-//! each document that does not have this row:
+//! A new metadata file (*document*) has no client setting that the catalog lacks, but a document of
+//! an earlier release may. The table's definition in the state cannot tell, because it may lack
+//! properties. So a load inspects the document unless the table has this row:
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -28,9 +28,10 @@ pub const CHECKED: Table<u64, Mark> = Table::new(tag::CHECKED);
 /// The result of the check of a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
-    /// It may have settings that the catalog had at that time. Release 0.4.0 wrote only this mark.
+    /// The document may have client settings that the catalog had too at the time of the check.
+    /// Release 0.4.0 wrote only this mark.
     Allowed,
-    /// It has no setting, so the mark holds whatever becomes of the catalog's settings.
+    /// The document has no client setting, so the mark stays true if the catalog's settings change.
     Plain,
 }
 codec!(enum Mark { 1 = Allowed, 2 = Plain });
@@ -39,7 +40,7 @@ codec!(enum Mark { 1 = Allowed, 2 = Plain });
 /// secret.
 pub const STORAGE: [(&str, &str); 3] =
     [("aws.s3.region", "client.region"), ("aws.s3.endpoint", "s3.endpoint"), PATH_STYLE];
-/// The one of them that says whether the bucket is in the path, or in the host name.
+/// The entry of [`STORAGE`] that says whether the bucket is in the path or in the host name.
 pub(crate) const PATH_STYLE: (&str, &str) =
     ("aws.s3.enable_path_style_access", "s3.path-style-access");
 
@@ -76,7 +77,9 @@ pub fn check(
     old: Option<&Properties>,
     new: &Properties,
 ) -> Result<(), Refusal> {
-    // Flink's connector passes its own connection on when it creates a table, and needs none back.
+    // Flink's connector copies its own connection settings, with `catalog-name`, into the
+    // properties of a table that it creates, and does not need them back. So that creation is not
+    // refused. The settings are still left out of the document.
     if old == Some(new) || old.is_none() && new.contains_key("catalog-name") {
         return Ok(());
     }
@@ -105,7 +108,9 @@ pub(crate) fn writers_change(
 ) -> Option<WritersChange> {
     // A command carries `Checked` if its evaluation has checked the new document.
     let Checked { left_out } = summary.carried().filter(|it: &Checked| !it.left_out.is_empty())?;
-    // `left_out` has only the first names, and a definition may lack properties. So both count.
+    // Find the properties that the catalog has removed. Neither source is complete: `left_out` has
+    // only the first few names, and the stored definition may lack properties. So a name from
+    // either source counts.
     let stored = found(catalog, &before.properties);
 
     let mut own = WritersChange { before: before.clone(), summary: summary.clone() };
@@ -116,7 +121,8 @@ pub(crate) fn writers_change(
     Some(own)
 }
 
-/// Notes after a commit whether its document was checked. An earlier release may have made it.
+/// Stores after a commit whether its document was checked. A command that an earlier release has
+/// prepared has no proof of a check, and then the mark is deleted.
 pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary, after: &Definition) {
     let old = CHECKED.get(store, &id);
     // `summary.properties` has only the properties that the commit changes.

@@ -19,9 +19,12 @@ use crate::shared::grants::Access;
 /// The property of a catalog that gives creators their privileges. New catalogs have it.
 pub const PROPERTY: &str = "creator-privileges";
 
-/// Returns whether the caller gets privileges as a creator in a catalog. An administrator needs
-/// none. A user of an identity provider has no account, so no `REVOKE` could take them away again.
-/// On a branch, the privileges end with the right on the branch.
+/// Returns whether the caller gets privileges on what the caller creates in a catalog.
+///
+/// An administrator needs none. In the main catalog, [`PROPERTY`] must be on, and the caller must
+/// have an account. A user of an identity provider has none, so no `REVOKE` could take the
+/// privileges away again. On a branch, neither condition applies, because the privileges end when
+/// the caller may no longer write on the branch.
 pub fn is_entitled(access: &Access<'_>, warehouse: &Warehouse) -> bool {
     // A caller with full access is an administrator.
     if super::branches::of(access.store, warehouse).is_some() {
@@ -33,8 +36,10 @@ pub fn is_entitled(access: &Access<'_>, warehouse: &Warehouse) -> bool {
         && access.context.name_of(access.context.caller.id).is_some()
 }
 
-/// Returns a folder that the keys of a table or view open, and that may have files of others. The
-/// folders that were open `before` do not count. A registered document always comes with files.
+/// Returns a folder that the keys of a table or view open, and that may have files of others.
+/// `before` has the folders before the change, and those that were open then do not count. With
+/// `is_registered`, no new folder counts as empty, because a registered table brings existing
+/// files.
 pub fn occupied_folder(
     store: &dyn ReadStore,
     id: u64,
@@ -50,8 +55,9 @@ pub fn occupied_folder(
             || before.iter().flat_map(|owner| &owner.folders).filter(|old| old.url == folder.url);
         let was_open =
             earlier().any(is_open) || before.is_some_and(|owner| owner.contains(&folder.url));
-        // Other tables may have written to a path while it was closed.
-        // `Sharing::Own` records that the folder was empty when the table got it.
+        // `Sharing::Own` records that the folder was empty when the table got it. That proves
+        // nothing for a path that the table had before without keys, because other tables may have
+        // written there since.
         let was_empty = *sharing == Sharing::Own && !is_registered && earlier().next().is_none();
         is_open(folder) && !was_open && !was_empty
     };

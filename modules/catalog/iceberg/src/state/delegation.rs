@@ -9,10 +9,11 @@
 //! With `SIGNING`, an engine can instead have each of its requests signed. [`Keys`] decides on
 //! both, so a signature allows what temporary keys would allow.
 //!
-//! Keys on a branch read all folders of the table, and write only its location on the branch.
-//! DuckDB puts its delete files beside the data files, so its keys may also *upload* files with
-//! such names into the other folders. Keys in the main catalog (the *lake*) also write the folders
-//! of merged files. A *policy* is the text that limits temporary keys to those folders.
+//! Keys on a branch read the folders of the table, and write only the table's location on the
+//! branch. DuckDB puts its delete files beside the data files, so its keys may also *upload* files
+//! that are named like delete files into the other folders. A merge leaves the files where the
+//! branch wrote them, so keys in the main catalog (the *lake*) also write those folders. A *policy*
+//! is the text with which the store limits temporary keys to some folders.
 //!
 //! A table's *folders* are its present and earlier locations, and its *paths*, which properties
 //! such as `write.data.path` name. A *staged* table is one that a later commit will create. A
@@ -43,15 +44,17 @@ pub const PROPERTY: &str = "iceberg.catalog.vended-credentials-enabled";
 pub(crate) const SIGNING: &str = "iceberg.catalog.remote-signing-enabled";
 /// The header with the ways in which an engine can use the storage, separated by commas.
 const HEADER: &str = "x-iceberg-access-delegation";
-/// The number of staged tables with one name and user whose folders the keys open.
+/// A user may stage a table name several times. The keys open the folders of this many of the
+/// latest stagings.
 const STAGINGS_MAX: u32 = 3;
 /// The number of folders for which an answer repeats the keys.
 const PREFIXES_MAX: usize = 16;
-/// The characters of a policy of temporary keys, at AWS and at MinIO.
+/// The greatest length of a policy at AWS and at MinIO, in characters.
 const POLICY_CHARS_MAX: usize = 2048;
-/// The characters that such a policy needs for actions, bucket and key of KMS.
+/// The characters that a policy needs apart from its folders: for the actions, the bucket and the
+/// KMS key.
 const POLICY_FRAME_CHARS: usize = 560;
-/// The characters that it needs for each folder, beside its URL.
+/// The characters that a policy needs for each folder, in addition to the folder's URL.
 const POLICY_FOLDER_CHARS: usize = 20;
 
 /// The keys for one table.
@@ -67,6 +70,7 @@ pub struct Keys {
     /// The path of the table in the REST protocol.
     route: String,
     spelling: Spelling,
+    /// The ways in which the client may reach the storage: with keys, with signatures, or both.
     ways: Ways,
     /// The value of [`PATH_STYLE`] in the catalog. DuckDB looks for it only beside the keys.
     path_style: Option<String>,
@@ -108,13 +112,15 @@ pub fn gives_keys(warehouse: &Warehouse) -> bool {
     Ways::offered(warehouse).any()
 }
 
-/// Returns whether a policy of temporary keys can name a folder.
+/// Returns whether a policy can name a folder. In a policy, `*` is a wildcard and `$` begins a
+/// variable.
 pub fn is_nameable(url: &str) -> bool {
     !url.contains(['*', '$'])
 }
 
-/// Returns whether the shortest policy of temporary keys has room for the folders of a table. It
-/// names the location twice, and escapes all that is not ASCII.
+/// Returns whether the shortest policy has room for the folders of a table. That policy names the
+/// location twice, leaves out a folder that lies within another, and escapes each character that is
+/// not ASCII.
 pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
     let escaped =
         |c: char| if c.is_ascii() { 1 + usize::from(c == '"') } else { 6 * c.len_utf16() };
@@ -140,7 +146,11 @@ pub(crate) fn may_inherit(access: &Access<'_>, warehouse: u64, table: &Object, u
     owners.iter().all(|id| *id <= table.id)
 }
 
-/// Returns whether a folder differs from all others even without its last character.
+/// Returns whether a URL ends with a random id, as `orders-3fa85f64` does. Such a URL still tells
+/// its folder from the others when `further_prefixes` cuts off the last character.
+///
+/// The id has 8 hexadecimal digits in the folders that this catalog names, or 32 if it is a UUID
+/// without hyphens. A date, as in `orders-20240131`, has 8 digits too, but is not random.
 fn has_random_end(url: &str) -> bool {
     let end = url.rsplit('-').next().unwrap_or_default();
     let is_date = end.starts_with("20") && end.parse::<u32>().is_ok();
@@ -185,7 +195,8 @@ impl Keys {
             keys.only_read = keys.folders[1..].to_vec();
         }
 
-        // A folder that no policy can name must not cost a table the keys for the one it moved to.
+        // A table may have moved away from a folder that no policy can name. Leave that folder out,
+        // so that the table still gets keys for its present location.
         if is_nameable(&object.location) {
             keys.folders.retain(|url| is_nameable(url));
         }
@@ -207,7 +218,8 @@ impl Keys {
             folders.extend(owners::own_paths(access.store, id, &place.warehouse.location));
         }
 
-        // The creator will get all privileges on the table, and so needs none before.
+        // A caller who will get all privileges as the table's creator needs no grant to write the
+        // staged table. Any other caller needs privileges on all tables of the namespace.
         let folder = folders.first()?.clone();
         let keys = if is_creator && gives_keys(&place.warehouse) {
             Self::new(access, place, name, vec![folder], true)
@@ -324,7 +336,9 @@ impl Keys {
         let renewal = format!("{}/credentials", self.route);
         let mut scope = KeyScope::new(&self.folders, self.writes, &renewal);
         scope.written.retain(|url| !self.only_read.contains(url));
-        // Keys outlive a merge, after which the lake needs the files that they can delete.
+        // A writer's keys for a branch stay valid after a merge, and could then delete files that
+        // the lake needs. So these keys must be limited to their folders (`is_confined`), and
+        // expire as early as the store allows (`is_brief`).
         scope.is_confined = self.is_on_branch && self.writes;
         scope.is_brief = scope.is_confined;
         scope
@@ -350,12 +364,14 @@ impl Keys {
         self.spelling.write(self.folder())
     }
 
-    /// Returns the same for the other folders, in which DuckDB would not use the keys otherwise.
+    /// Returns the prefixes of the folders outside of the table's location. DuckDB uses the keys in
+    /// such a folder only if the answer lists its prefix.
     pub(crate) fn further_prefixes(&self) -> impl Iterator<Item = String> {
         let further = self.folders.iter().skip(1).filter(|url| !is_in(url, self.folder()));
         further.take(PREFIXES_MAX).map(|url| {
-            // DuckDB keeps the keys of lake and branch, and takes those with the longer prefix.
-            // An inherited prefix loses its last character here, so that the lake's keys win.
+            // One DuckDB session may have keys of both the lake and a branch for the same folder,
+            // and uses the keys with the longer prefix. The branch's keys only read that folder. So
+            // the branch's prefix loses its last character, and the lake's keys win.
             let yields = self.is_on_branch && has_random_end(url);
             self.spelling.write(&url[..url.len() - usize::from(yields)])
         })

@@ -16,7 +16,8 @@ use crate::state::model::{Properties, Warehouse};
 use crate::state::rules;
 pub use crate::state::rules::switches::{TABLE_DEFAULT, TABLE_OVERRIDE};
 
-/// Returns the name that a property of a catalog has in new tables, if it is one for them.
+/// Returns `x` for the catalog property `table-default.x` or `table-override.x`, and `None` for any
+/// other property.
 pub(crate) fn for_tables(key: &str) -> Option<&str> {
     key.strip_prefix(TABLE_DEFAULT).or_else(|| key.strip_prefix(TABLE_OVERRIDE))
 }
@@ -46,8 +47,9 @@ pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusa
     rules::check_properties([(&name.to_owned(), &value.to_owned())])
 }
 
-/// Returns the default properties of new tables, and the overrides. Leaves out keys of stores and
-/// invalid values, which the catalog 1.0.0 has accepted.
+/// Returns the default properties of new tables, and the overrides. Leaves out credentials for the
+/// storage and invalid values, both of which the catalog 1.0.0 has accepted, and
+/// `maintenance = on`.
 pub fn given(catalog: &Warehouse) -> [Properties; 2] {
     [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| {
         let own = |(key, value): (&String, &String)| {

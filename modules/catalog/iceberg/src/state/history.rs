@@ -1,4 +1,7 @@
 //! The histories of tables: their snapshots in the order in which they were committed.
+//!
+//! A history has an id, and gives each snapshot the next *number*. `HISTORY` stores the snapshots
+//! by number, and `SNAPSHOTS` finds the number for a snapshot id.
 
 use quorate_guest::{ReadStore, Table, WriteStore};
 
@@ -15,8 +18,8 @@ pub(crate) mod rows;
 #[doc(hidden)]
 pub const USED: Table<(u64, i64), u64> = Table::new(tag::USED);
 
-/// Adds a snapshot to a history under a new number. It replaces one with the same id, which has
-/// expired but waits for its removal.
+/// Adds a snapshot to a history under a new number. The history may still have an expired snapshot
+/// with the same id, whose rows have not been removed yet. The new snapshot replaces that one.
 pub fn add(store: &mut dyn WriteStore, history: u64, number: u64, commit: &Commit) {
     let id = (history, commit.snapshot.id);
     if let Some(expired) = SNAPSHOTS.get(store, &id) {
@@ -33,8 +36,8 @@ pub fn find(store: &dyn ReadStore, history: u64, id: i64) -> Option<Commit> {
     HISTORY.get(store, &(history, number))
 }
 
-/// Removes snapshots from a history. Those with the number `end` or a higher one stay, because they
-/// were added after the others had expired.
+/// Removes the expired snapshots `ids` from a history. A snapshot with the number `end` or a higher
+/// one stays: it was added again under the same id after the expiry.
 pub fn remove(store: &mut dyn WriteStore, history: u64, ids: &[i64], end: u64) {
     for id in ids {
         let id = (history, *id);

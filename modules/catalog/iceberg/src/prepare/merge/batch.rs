@@ -90,7 +90,8 @@ impl BatchUsage {
 }
 
 impl Merger<'_> {
-    /// Prepares the first of the steps, and at least one. `store` has the results of earlier steps.
+    /// Prepares as many steps from the start of `steps` as fit into the request, and at least one.
+    /// `store` has the results of earlier steps.
     pub fn batch(&self, store: &dyn ReadStore, steps: &[MergeStep]) -> MergeBatch {
         let mut draft = Draft::new(store);
         let mut random = self.scope.random();
@@ -110,7 +111,9 @@ impl Merger<'_> {
                 let ready = PreparedMergeStep { warnings: database.warnings.clone(), ..plain() };
                 // The lake lacks this database, so create it on the draft.
                 if database.now.is_none() {
-                    // New tables need the folder and the rules. The command judges the creation.
+                    // The new tables of later steps need the database's folder and rules. A refusal
+                    // is ignored here, because the merge's command runs the creation again, and
+                    // fails then.
                     _ = rehearse(self.scope.context, &mut draft, self.warehouse.id, &ready.edits);
                 }
                 Ok(ready)
@@ -150,7 +153,9 @@ impl Merger<'_> {
         (step, item): (&MergeStep, &ChangedObject),
         usage: &mut BatchUsage,
     ) -> Result<PreparedMergeStep, Refusal> {
-        // A renamed table has passed the plan, but only its document tells all changes in the lake.
+        // In a reviewed merge, the lake must not have changed the definition of a table that the
+        // branch renames. The plan has checked that as far as the state tells. The table's metadata
+        // file shows the remaining changes.
         if self.review.is_some()
             && let (Some(base), Some(lake)) = (&item.base, &item.lake)
             && lake.object.kind == Kind::Table
@@ -206,7 +211,7 @@ impl Merger<'_> {
             TableMerge { warehouse, branch, fork: &fork.object, onto, with_appends, is_reviewed };
 
         // Estimate the cost before any file is read. The first table is always tried, so that each
-        // batch makes progress. The number of snapshots in the lake's metadata file.
+        // batch makes progress. `in_lake` is the number of snapshots in the lake's metadata file.
         let in_lake = RECENT.get(scope.store, &fork.object.id).unwrap_or_default().snapshots;
         usage.tables += 1;
         usage.snapshots += in_lake + item.snapshots;

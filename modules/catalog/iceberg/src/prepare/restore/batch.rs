@@ -24,14 +24,14 @@ use crate::state::restore::plan::{Item, Plan};
 
 /// The number of reads for the objects in a batch. The host makes no more for a request.
 const READS_MAX: usize = 256;
-/// The number of snapshots in their documents. Each has about 1 KB.
+/// The greatest number of snapshots in all documents of a batch. Each snapshot takes about 1 KB.
 pub(crate) const SNAPSHOTS_MAX: u64 = 16_000;
-/// The size of their drafts, in bytes. A command must hold them.
+/// The greatest size of all drafts of a batch, in bytes. One command must hold them.
 const BYTES_MAX: usize = 600_000;
 
 /// The result for one object.
 pub struct PreparedRestoreItem {
-    /// The draft.
+    /// The draft: the object's swap, if it changes, and its warnings.
     pub rewound: Rewound,
     /// The new document with its location.
     pub document: Option<(String, Vec<u8>)>,
@@ -47,7 +47,8 @@ pub enum RestoreBatch {
     Made(Vec<Result<PreparedRestoreItem, Refusal>>),
 }
 
-/// Prepares the first of the objects, and at least one.
+/// Prepares as many objects from the start of `pending` as fit into the request, and at least one.
+/// `lsn` is the point in time to which they go back.
 pub fn prepare(
     scope: &Scope<'_>,
     warehouse: &Warehouse,

@@ -32,7 +32,9 @@ use crate::state::restore::{CHANGED_MAX, answer, edits};
 /// The number of objects that one step changes.
 pub const STEP_OBJECTS_MAX: usize = 128;
 
-/// Tries a command on a draft, and returns it without documents. The cluster must own `warehouse`.
+/// Runs a command on a draft, so that a refusal comes before anything is logged. Returns the
+/// command for the host, still without documents. If there is a `warehouse`, the host checks that
+/// this cluster owns it.
 ///
 /// # Errors
 /// Fails if `apply` would refuse the command, or if it is too large.
@@ -44,7 +46,8 @@ pub fn tried(
     judged(scope, warehouse, step).map_err(|failed| failed.why)
 }
 
-/// Does the same as [`tried`] for a command whose changes the commit rules judge.
+/// Works as [`tried`], but returns the whole `FailedStep` and not only its refusal. It is for
+/// commands whose changes the commit rules judge.
 pub(in crate::prepare) fn judged(
     scope: &Scope<'_>,
     warehouse: Option<&Warehouse>,
@@ -81,7 +84,8 @@ pub fn next(
         _ => step_size(warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX),
     };
 
-    // The rows that the lock covers. For an undo, they also limit the plan.
+    // The rows of the state that the publication's lock covers. If the restore is an undo, the plan
+    // is limited to these rows too.
     let covers = PublicationLease::of(scope.store, number).covers;
     let (mut plan, mut to) = Plan::part(scope.store, restore, covers, *from, size);
     plan.check(&scope.access())?;

@@ -1,8 +1,10 @@
 //! Finds the data files that `main` gains, and the verdicts on their rows.
 //!
-//! The files are in the manifests that the new head has and the old head lacks, however `main` gets
-//! there. A file with failing rows is no proof yet: the rows may be older ones, or deleted again.
-//! The manifests that tell this are read only for such a file.
+//! The new files are in the manifests that the new head has and the old head lacks. That holds for
+//! any move of `main`, such as an append or a rollback. A file with failing rows does not yet prove
+//! that the change breaks a rule: the rows may be copies of older rows, or the change may delete
+//! them again. The removed manifests and the delete manifests tell that, and are read only if they
+//! can change the result.
 //!
 //! `check_rows` makes an [`Inspection`] for a change and runs it with groups of tests. The tests
 //! see only the statistics in manifests, and no data file is read. [`Excuses`] are the facts that
@@ -26,7 +28,8 @@ use crate::format::rows::{Leaf, Verdict};
 use crate::prepare::appends::Halt;
 use crate::prepare::stray_deletes::DUCKDB_DELETED_PATH;
 
-/// The number of snapshots between two heads up to which one is known to descend from the other.
+/// The greatest number of parents that are followed to learn whether one head descends from
+/// another.
 const STEPS_MAX: usize = 10_000;
 /// The id of the column in which position deletes name their data file, and DuckDB's id for that.
 const DELETED_PATH: [i64; 2] = [2_147_483_546, DUCKDB_DELETED_PATH];
@@ -36,7 +39,8 @@ type SnapshotOperations = BTreeMap<i64, String>;
 
 /// A move of `main` that may bring rows.
 pub struct Inspection {
-    /// The lists of the new head and of any old head. `None` if a head has no plain list.
+    /// The manifest list of the new head, and then that of the old head if there is one. `None` if
+    /// a head is encrypted or has no list.
     lists: Option<Vec<String>>,
     /// The snapshots after the old head, if the new head descends from the old head.
     steps: Option<SnapshotOperations>,
@@ -53,9 +57,10 @@ struct Difference {
 /// The facts by which failing rows in a new manifest may be no fault of the change.
 #[derive(Default)]
 struct Excuses {
-    /// The digests of the files that the old head has in other manifests.
+    /// The digests of the files that are not new, but have only moved from a removed manifest into
+    /// a new one.
     kept: BTreeSet<u64>,
-    /// True if the old head may have further such files.
+    /// True if a removed manifest was unreadable, so that `kept` may be incomplete.
     is_partial: bool,
     /// The statistics of the removed files, by column.
     removed: BTreeMap<i64, Spread>,
@@ -84,8 +89,10 @@ fn sized(manifests: &[Entry]) -> impl Iterator<Item = (&String, Option<i64>)> {
 }
 
 impl Inspection {
-    /// Returns `None` if `main` stays, is removed, is only compacted, or goes back to a head that
-    /// the rules have seen. `is_known` tells that of a snapshot in the snapshot log.
+    /// Returns the inspection for the files that `main` gains from `old` to `new`. Returns `None`
+    /// if no unchecked rows can arrive: `main` stays, is removed, is only compacted, or is rolled
+    /// back to a head that the rules have seen. `is_known` tells whether the rules have seen a
+    /// snapshot of the snapshot log.
     pub fn of_arrivals(
         old: Option<&Table<'_>>,
         new: &Table<'_>,
@@ -137,8 +144,9 @@ impl Inspection {
         // and then judge again.
         let is_broken = report.verdicts.iter().any(Verdict::is_broken);
 
-        // An engine may have combined (*folded*) old and new files in one manifest. Without the
-        // steps, only the old manifests tell which of them are old.
+        // An engine may have combined (*folded*) old and new files in one manifest. `steps` would
+        // tell them apart by their snapshots. Without `steps`, only the removed manifests tell
+        // which files are old.
         let has_existing_files = |manifest: &Entry| {
             let [_, existing, _] = manifest.files;
             existing != Some(0)
@@ -296,8 +304,10 @@ impl Excuses {
         excuses
     }
 
-    /// Returns whether deletes may apply to a file. Each UPDATE has deletes beside its new rows, so
-    /// those of the same snapshot count only if they name the file.
+    /// Returns whether the new deletes may apply to a file: they name the file, or they name no
+    /// file and come from a later snapshot. Deletes of the file's own snapshot that name no file do
+    /// not count. Each UPDATE writes deletes beside its new rows, so they would excuse every
+    /// UPDATE.
     fn may_be_deleted(&self, file: &File) -> bool {
         self.deletes.contains_key(&Some(name_of(&file.path)))
             || self.deletes.get(&None).is_some_and(|later| *later > file.sequence.unwrap_or(0))

@@ -5,14 +5,18 @@
 //! the files. `decode`, `list` and `files` then parse a *fetched* file. They fail with a reason in
 //! words if the file is missing, damaged, beyond the limits, or not the table's.
 //!
-//! The sizes that lists state decide which files are read, so each round of an evaluation chooses
-//! the same files.
+//! An evaluation starts again after each *round* of reads. The choice of the files to read depends
+//! on the sizes that the manifest lists state, and not on what has been read so far. So each round
+//! chooses the same files.
 //!
 //! `PathOwner` says whose folder a file lies in, from the most trusted to the least: `Exclusive`
-//! (the table's own), `Inherited` (its own in main, on a branch), `Claimed` (only named by it),
-//! `Shared` (also by others), `Unowned`, `Unknown` and `Foreign`. A read with `is_held` leaves the
-//! content with the host. A read with `optional_bytes_max` is *optional*: a file that is missing,
-//! larger or *late* then gives nothing, and does not fail the request.
+//! (the table's own), `Inherited` (on a branch, the table's own in the main catalog), `Claimed` (a
+//! folder that the table only names), `Shared` (one that other tables name too), `Unowned`,
+//! `Unknown` and `Foreign`.
+//!
+//! A read with `is_held` leaves the content with the host. A read with `optional_bytes_max` is
+//! *optional*: it gives nothing, and does not fail the request, if the file is missing, larger than
+//! that limit, or *late*, which means that the store has not delivered it in time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,17 +46,20 @@ const READS_OF_TABLE: usize = 2;
 /// The size of the manifests in a request, in bytes: as stored, and without compression.
 const BYTES_MAX: u64 = 64 << 20;
 const PLAIN_BYTES_MAX: u64 = 512 << 20;
-/// The bytes by which a manifest may exceed its stated size. The host reads all files at once only
-/// if their limits together are low.
+/// The bytes by which a manifest may exceed its stated size. Each read is limited to the stated
+/// size plus this slack, because the host reads all files at once only if the sum of their limits
+/// is low.
 const SLACK_BYTES: u64 = 256 << 10;
 /// The number of entries in a list.
 const ENTRIES_MAX: usize = 200_000;
 /// The memory of the entries and paths that a request keeps, in bytes. Compression makes a list
 /// with long paths small.
 pub(in crate::prepare) const KEPT_BYTES_MAX: usize = 16 << 20;
-/// The number of late files that are read again. Only the host limits the size of such a read.
+/// The number of late files that are read a second time. That read is not optional, so it has no
+/// size limit but the host's own.
 const LATE_MAX: usize = 2;
-/// The number of files of one read that bypass the host's cache. The host limits such wishes.
+/// The number of files in one round that are read past the host's cache. The host limits the number
+/// of such reads.
 const UNCACHED_MAX: usize = 256;
 /// The first bytes of a file in Iceberg's standard encryption, and the property that turns it on.
 const ENCRYPTED_MAGIC: &[u8] = b"AGS1";
@@ -64,7 +71,7 @@ pub(in crate::prepare) struct ManifestReader<'a> {
     pub path_owners: PathOwners<'a>,
     /// The folders for manifests that the new document names.
     named: Vec<String>,
-    /// The room for further files.
+    /// The number of further files that this table may read, and their size in bytes.
     count: usize,
     bytes: u64,
     /// The work that is left for decoding.
@@ -79,7 +86,8 @@ pub(in crate::prepare) struct ManifestReader<'a> {
     undecodable: BTreeSet<String>,
 }
 
-/// Returns the name of a file. The folders may contain the values of partitions.
+/// Returns the name of a file for a message. The folders are left out, because their names may
+/// contain partition values, which are data of the table.
 pub fn file_name(location: &str) -> String {
     short(location.rsplit('/').next().unwrap_or_default())
 }
@@ -138,8 +146,9 @@ impl<'a> ManifestReader<'a> {
         self.fetched.values().flatten().any(|file| file.owner > PathOwner::Inherited)
     }
 
-    /// Returns a file if it may be the table's. A verdict must tell nothing about another table,
-    /// whose folder the new document may name.
+    /// Returns a file if it may be the table's. The new document may name the folder of another
+    /// table. Files there are not read, because a verdict would tell the writer about that table's
+    /// rows.
     fn own(&self, location: &str) -> Option<LocatedFile> {
         let file = self.path_owners.locate(location)?;
         let is_read = match file.owner {
@@ -190,7 +199,8 @@ impl<'a> ManifestReader<'a> {
         let reads = |url: &str| counts.get(url).copied().unwrap_or(0);
         let ask = |urls: Vec<&String>, is_optional: bool| {
             if documents.len() + urls.len() > READS_MAX {
-                // Only rebased appends have read so much. The first one is then evaluated alone.
+                // Only a request that rebases several appends together reads this much. After this
+                // refusal, its first append is evaluated again without the others.
                 let message = "The commit has too many manifests to be checked; split it";
                 return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
             }
@@ -223,7 +233,8 @@ impl<'a> ManifestReader<'a> {
             return Ok(());
         }
 
-        // Some file was read twice already. A request gets only one such round.
+        // There are more reads than files, so some file was read twice already. A request gets only
+        // one round of second reads, so the client must try again.
         if counts.len() < documents.len() {
             return Err(late(absent[0]));
         }
@@ -262,10 +273,12 @@ impl<'a> ManifestReader<'a> {
             doubtful = doubtful.or(is_absent.then_some(url));
         }
 
-        // `fetch` reads no more late files once any file is missing, which leaves a doubt.
+        // `fetch` stops reading absent files again once it knows that any file is missing. So this
+        // file was read only once, and may be lost or only late. A second read decides.
         let Some(url) = doubtful else { return Ok(None) };
         if is_store_slow {
-            // Each late file would take one of the request's few rounds.
+            // A second read has found a file, so the store is slow. Reading the late files one by
+            // one would use up the few rounds that a request has.
             return Err(late(url));
         }
         parts::read_as(store, url, Reading { is_held: true, optional_bytes_max: None });
@@ -354,7 +367,8 @@ impl<'a> ManifestReader<'a> {
         Ok(names)
     }
 
-    /// Visits the live files with rows in a fetched manifest, with the numbers that they inherit.
+    /// Visits the live files of a fetched manifest that have rows. A file without a snapshot id or
+    /// a sequence number inherits that of the manifest.
     pub fn files(
         &mut self,
         manifest: &Entry,
@@ -362,8 +376,9 @@ impl<'a> ManifestReader<'a> {
         mut visit: impl FnMut(File),
     ) -> Result<(), String> {
         let location = &manifest.path;
-        // In a shared folder, only its data files tell whose a manifest is. A caller who may read
-        // all tables can learn nothing new from another table's manifest.
+        // A manifest in a shared folder may be another table's, and only the locations of its data
+        // files tell. That proof is not needed for a caller who may read all tables, and so can
+        // learn nothing new from another table's manifest.
         let needs_proof =
             self.fetched[location].as_ref().is_ok_and(|it| it.owner == PathOwner::Shared)
                 && !reads_all(&self.scope.access(), self.change.warehouse.id);

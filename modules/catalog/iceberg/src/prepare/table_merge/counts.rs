@@ -1,4 +1,5 @@
-//! Tells from the counts of its parent whether a manifest or a manifest list is whole.
+//! Tells whether a manifest or a manifest list has lost its end (is *cut*). A manifest is compared
+//! with the counts in its list, and a list with the counts in its snapshot's summary.
 //!
 //! An Avro file that is cut after its header, or between two blocks, still decodes. But a list has
 //! the length and the number of files of each manifest, and a snapshot's summary counts the files
@@ -96,8 +97,9 @@ pub(super) fn is_list_cut(
         return true;
     }
 
-    // Each writer takes the totals of the parent, with their errors. So only the part of a lack
-    // counts that the base does not have, and only if no writer since then has added an error.
+    // A writer computes its totals from those of the parent, and so inherits their errors. If the
+    // base's list lacks 3 files and this list lacks 3 too, nothing is lost. So only a lack beyond
+    // that of the base counts, and only if the writers since the base keep correct totals.
     let writers = if listed.is_empty { &line[..1] } else { line };
     if !writers.iter().all(keeps_totals) {
         return false;
@@ -116,8 +118,9 @@ pub(super) fn is_list_cut(
     lacks_data || lacks_deletes
 }
 
-/// DuckDB 1.5.5 does not subtract the deletion vectors that it replaces. Unlike Java's library, it
-/// states no sizes.
+/// Returns whether a snapshot's `total-delete-files` can be trusted. DuckDB 1.5.5 does not subtract
+/// the deletion vectors that it replaces. Its snapshots are recognised by the missing
+/// `added-files-size`, which Java's library states.
 fn keeps_total_of_deletes(snapshot: &SnapshotFacts) -> bool {
     keeps_totals(snapshot)
         && (!snapshot.adds_deletes() || snapshot.count("added-files-size").is_some())

@@ -34,7 +34,8 @@ use crate::state::owners::path_owners::{PathOwner, PathOwners};
 use crate::state::rules::Switches;
 use crate::state::rules::rows::is_strict;
 
-/// The number of new snapshots whose lists are read, and of those that they continue.
+/// The greatest number of lists that are read for new snapshots, and for the older snapshots on
+/// which the new ones build.
 const LISTS_MAX: usize = 32;
 const PARENTS_MAX: usize = 8;
 /// The length of the path of a manifest, in bytes.
@@ -161,8 +162,9 @@ impl Scope<'_> {
         Ok(self.verdict(table_merge, change, manifest_reader, found)?)
     }
 
-    /// Fails unless the lists and manifests that a change adds are whole. A replay needs this of
-    /// the fork: its copies would hide a loss for good.
+    /// Fails unless the lists and manifests that a change adds are whole. A replay checks the fork
+    /// this way before it copies manifests. The copy of a cut manifest would look whole, so the
+    /// loss could never be noticed afterwards.
     pub(super) fn check_whole(
         &self,
         table_merge: &TableMerge<'_>,
@@ -229,7 +231,9 @@ impl Scope<'_> {
         path_owners
     }
 
-    /// Returns whether the caller may see folders, which may contain the values of partitions.
+    /// Returns whether a message may show the folders of a file, whose names may contain partition
+    /// values. The caller must be allowed to read the table, unless the table is new, and no
+    /// fetched file may be another table's.
     pub(super) fn shows_folders(
         &self,
         table_merge: &TableMerge<'_>,
@@ -335,7 +339,8 @@ fn snapshots(
     Ok((lists, parents.map(|path| ManifestSource::list(path, false)).collect()))
 }
 
-/// Returns the manifests that only the new lists have, and those that some new list lacks.
+/// Returns the manifests that only the `new` lists have, and the manifests of the `old` lists that
+/// some new list lacks. Adds the sums of each readable list to `sums`.
 fn difference(
     manifest_reader: &mut ManifestReader<'_>,
     (new, old): (&[ManifestSource], &[ManifestSource]),
@@ -402,8 +407,8 @@ fn difference(
     (added, gone)
 }
 
-/// Visits the live files in fetched manifests, whatever these say about their age and their rows.
-/// Returns the paths of the manifests that decode, but are cut.
+/// Visits the live files in fetched manifests, even those that an entry declares as old or as
+/// having no rows. Returns the paths of the manifests that decode, but are cut.
 fn visit(
     manifest_reader: &mut ManifestReader<'_>,
     sources: &[ManifestSource],

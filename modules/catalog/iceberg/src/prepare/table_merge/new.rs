@@ -89,7 +89,8 @@ impl Scope<'_> {
         }
         let stated = properties.clone();
 
-        // A branch of release 0.3.0 may have these. `PATHS` are the properties `write.*.path`.
+        // Remove the properties `write.*.path` (`PATHS`), which a table may have if its branch is
+        // from release 0.3.0.
         properties.retain(|name, _| !PATHS.contains(&&**name));
         // The catalog's `table-default.*` and `table-override.*` properties.
         let [mut defaults, overrides] =
@@ -106,7 +107,8 @@ impl Scope<'_> {
         // Replacing a table must not remove its protection.
         let mut inherited =
             replaced.map(|old| keys::definition(self.store, old).properties).unwrap_or_default();
-        // These describe the files of the earlier table.
+        // Paths, location and encryption describe the files of the replaced table, so the new table
+        // does not inherit them.
         inherited.retain(|name, _| {
             !(PATHS.contains(&&**name) || name == "location" || name.starts_with("encryption."))
         });

@@ -88,8 +88,9 @@ pub(super) fn write(
         files.push((url, copy.content));
     }
 
-    // Make sure that the copies have all rows. One witness must suffice: some writers have wrong
-    // counts in their lists, and others have none in their summaries.
+    // Make sure that the copies have all rows. Their count must equal either the gain by the
+    // manifest lists or the sum that the snapshots' summaries state. One match must suffice: some
+    // writers have wrong counts in their lists, and others have none in their summaries.
     let stated = replay.rows.filter(|rows| *rows > 0).map(i128::from);
     if ![gain, stated].contains(&Some(added.rows.into())) {
         let why = "the manifests of the branch do not have the rows that its appends state";
@@ -200,7 +201,8 @@ fn list(
         is_whole = is_whole && (!has_files(entry) || add(entry.clone()).is_some());
     })?;
 
-    // A copy of an emptied list would lose the lake's rows, even if the file is put back later.
+    // The lake's list may be cut so short that it has no entries. The new list would then lack the
+    // lake's rows for good, even if somebody repaired the lake's file later.
     let head = lake.snapshots.iter().find(|one| Some(one.id) == lake.current_snapshot_id);
     if listed.is_empty
         && let (Some(head), Some(path)) = (head, lake_list)

@@ -1,5 +1,7 @@
-//! The further conflicts of a merge with a review that only the documents of a table tell.
-//! `state/merge/plan/review.rs` has the reason, and the other checks.
+//! Finds those conflicts of a reviewed merge that only the documents of a table show. The merge
+//! applies the branch to the main catalog (the *lake*) of today, so a change there can give a
+//! result that the reviewer has not seen. `state/merge/plan/review.rs` has the checks that need no
+//! document.
 //!
 //! A *review* is a merge with `IF VERSION`: a user has read the diff of the branch, and the main
 //! catalog must get just that. The diff leads from the *base*, the table when the branch began, to

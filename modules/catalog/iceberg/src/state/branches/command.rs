@@ -1,4 +1,5 @@
-//! The commands for branches, as the log has them. Never change or reuse a tag.
+//! The commands for branches, as the log has them. Never change or reuse the number that `codec!`
+//! gives a variant, because logs contain those numbers.
 //!
 //! A *moment* is a point in time, and an *incarnation* is a branch up to its next merge or drop.
 //!

@@ -19,10 +19,11 @@ use crate::state::moments::undo::{decoded, id_in};
 use crate::state::overlay::LAYERED_BYTES_MAX;
 pub use crate::state::records::branches::LAYERS;
 
-/// The bytes of the keys and values that an incarnation has added to its layer, under the key 0 in
-/// it.
+/// The size of a layer: the bytes of its keys and values. The layer itself stores this row, under
+/// the key 0.
 pub const SIZE: Table<u8, u64> = Table::new(tag::BRANCH_SIZE);
-/// The size at which a layer takes no further command. Each frontend stores it.
+/// The size at which a layer takes no further command. There is a limit because each frontend
+/// stores the whole layer.
 pub const BYTES_MAX: u64 = 128 << 20;
 
 /// Returns `None` if the incarnation `number` has not touched a key, `Some(None)` if it has deleted
@@ -69,7 +70,9 @@ pub fn write(
             // A branch inherits no row of this kind, so the deletion needs no mark.
             (OnBranch::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
             (OnBranch::Inherited | OnBranch::Own, _) => {
-                // Each grant of the caller seems to exist, so the command indexes no new one.
+                // `Branched` makes up a grant whenever one of the caller is read (`rights.rs`). So
+                // the command takes a new grant for an existing one, and writes no entry into the
+                // index by grantee. Add that entry here.
                 if value.is_some()
                     && let Some(indexed) = index_of_grant(&key)
                 {
@@ -117,7 +120,8 @@ fn count_bytes(
         }
     }
 
-    // The rows that the catalog 0.3.0 has written are not counted.
+    // Release 0.3.0 did not count the rows that it wrote, so a command may free more bytes than the
+    // stored size has.
     let new = (size(store, branch) + added).saturating_sub(freed);
     LAYERS.put(store, &(branch.number, Tail(SIZE.stored_key(&0))), &Some(new.pack()));
 }

@@ -50,7 +50,8 @@ impl<'a> Branched<'a> {
         Err(Refusal::new(Reason::Denied, message))
     }
 
-    /// Fails while a merge in steps relies on the branch.
+    /// Fails while a merge of several commands is under way, during which the branch must not
+    /// change.
     pub fn check_unfrozen(&self) -> Result<(), Refusal> {
         let now_us = self.caller.as_ref().map_or(0, |caller| caller.lake.context.time_us);
         self.branch.check_unfrozen(self.past.present, now_us)
@@ -69,8 +70,9 @@ impl<'a> Branched<'a> {
         Some(Grant { privileges, ..Grant::default() })
     }
 
-    /// Returns false for a key in the index of grants that only the layer has, and that gives the
-    /// caller nothing any more.
+    /// Returns whether an entry in the index of grants by grantee still counts. An entry that the
+    /// layer has written does not count once the caller has no privilege left on its object, as
+    /// after a `REVOKE` in the lake.
     pub(super) fn is_in_force(&self, indexed: &[u8]) -> bool {
         let own = self.caller.as_ref().zip(self.own(indexed).and(GRANTS_OF.key(indexed)));
         own.is_none_or(|(caller, (on, _))| !self.privileges(caller, on).is_empty())
@@ -81,7 +83,9 @@ impl<'a> Branched<'a> {
         let today = self.today(on);
         let mut held = lake.held(today.unwrap_or(on));
 
-        // A merge gives a new table the grants of its name, so only a reader chooses that name.
+        // This table or view was created on the branch. A merge gives it the grants that its name
+        // has in the lake, so a rename could open it to the caller. Therefore a caller who may not
+        // read it may not alter or drop it either.
         if today.is_none() && on.object != ALL && !held.has(Select) {
             held = held.without([Alter, Drop].into_iter().collect());
         }
@@ -107,7 +111,9 @@ impl<'a> Branched<'a> {
         held.with(gained).with(as_creator.privileges)
     }
 
-    /// Returns an inherited table or view as the object of privileges in the lake.
+    /// Returns the object of privileges that a table or view has in the lake today, where it may be
+    /// in another database. Returns `None` if `on` is no single table or view, or if the branch has
+    /// not inherited it.
     fn today(&self, on: Securable) -> Option<Securable> {
         if on.object == ALL {
             return None;

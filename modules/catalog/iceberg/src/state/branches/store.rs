@@ -83,8 +83,9 @@ impl<'a> Branched<'a> {
         layer::read(self.past.present, self.branch.number, key)
     }
 
-    /// Returns a row of the lake as the branch has the row. [`Past`] reads histories and owners
-    /// from the present.
+    /// Returns a row of the lake as the branch has the row, or `None` if the branch lacks it.
+    /// [`Past`] gives the rows about snapshots and owners as they are today, so what the lake has
+    /// added to a table's history since the branch began is filtered out here.
     fn inherited(&self, key: &[u8], value: Vec<u8>) -> Option<Vec<u8>> {
         let is_early = |commit: Commit| commit.at.lsn <= self.past.lsn;
         match key[0] {
@@ -139,8 +140,10 @@ impl<'a> Branched<'a> {
         }
     }
 
-    /// Returns the fingerprints of the commits before the last merge. A client that repeats such a
-    /// commit must get no conflict, or the client deletes merged files.
+    /// Returns a `RECENT` row with the fingerprints of a table's last commits in the previous
+    /// incarnation of the branch. A client may repeat such a commit after the merge. The repetition
+    /// must be recognised: after a conflict, the client would delete the commit's files, which the
+    /// lake now uses.
     fn merged_requests(&self, key: &[u8]) -> Option<Vec<u8>> {
         let requests = layer::requests(self.past.present, self.branch.previous?, id_in(key))?;
         Some(Recent { requests, ..Recent::default() }.pack())

@@ -63,9 +63,9 @@ impl Details {
             details.add("held-snapshots", &id.to_string());
         }
 
-        // To compare a long list would take too much of the fuel.
-        // The extent tells whether the stored columns were shortened, which would look like a
-        // change.
+        // A long list of columns is not compared, because that would take too much *fuel*, the
+        // budget of work for applying a command. Nor is a stored list that was shortened, as
+        // `extent` tells: the columns that it lacks would look new.
         if let Some(new) = summary.columns.as_ref().filter(|new| !columns::is_long(new))
             && matches!(definition.extent, Extent::Whole | Extent::Unknown)
         {

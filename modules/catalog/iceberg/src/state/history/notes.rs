@@ -36,7 +36,8 @@ pub struct SnapshotNote {
     pub deleted: Deleted,
     /// True if the snapshot did not become current at its own time.
     pub is_staged: bool,
-    /// The LSNs and the other times, in milliseconds, at which the snapshot became current.
+    /// The times, in milliseconds, at which the snapshot became current, as by a rollback, each
+    /// after the LSN of that commit. Empty if the snapshot became current only at its own time.
     pub times: Vec<(u64, i64)>,
     /// For a compaction: the last ancestor that has changed rows. That snapshot may have expired.
     pub rows_from: Option<i64>,
@@ -63,16 +64,17 @@ impl From<FirstNote> for SnapshotNote {
     }
 }
 
-/// The facts about a whole history.
+/// The Iceberg branches and tags of a table, and the point in its history at which notes begin.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Branches {
     pub list: RefList,
-    /// The number of the first snapshot from which each one without a note is plain.
+    /// From the snapshot with this number on, a missing note means a plain append. An earlier
+    /// snapshot may lack its note only because none was recorded.
     pub noted_from: u64,
 }
 versioned!(struct Branches { 1 = { list, noted_from } });
 
-/// Returns [`Branches::noted_from`] of a table.
+/// Returns [`Branches::noted_from`] of a table, or `u64::MAX` if its history has no such row.
 pub fn noted_from(store: &dyn ReadStore, table: &Object) -> u64 {
     TABLE_REFS.get(store, &table.history.0).map_or(u64::MAX, |found| found.noted_from)
 }

@@ -1,10 +1,13 @@
-//! Counts the rows of snapshots without those that delete files remove.
+//! Counts the rows that a reader gets from a snapshot: the rows of its data files, less the rows
+//! that its delete files hide.
 //!
-//! `total-records` counts the rows of data files. To subtract `total-position-deletes` is wrong
-//! after a compaction, which applies the deletes and may leave their files *dangling*. So each
-//! snapshot continues the count of its parent. Only the files can tell how many rows an equality
-//! delete removes, or whether two files delete the same row. So a count is an estimate while the
-//! snapshot has any delete file.
+//! In a snapshot's summary, `total-records` counts the rows of the data files. Subtracting
+//! `total-position-deletes` is wrong after a compaction. The compaction drops the deleted rows, but
+//! may keep the delete files, which then *dangle*: they hide nothing, yet the total still counts
+//! them. So the count of each snapshot is derived from the count of its parent.
+//!
+//! Only the files can tell how many rows an equality delete removes, or whether two files delete
+//! the same row. So a count is an estimate while the snapshot has any delete file.
 //!
 //! For example, a snapshot with 100 rows in its data files and 10 position deletes has 10 *hidden*
 //! rows, and readers get 90. [`of_commit`] counts while a commit is applied, and
@@ -31,9 +34,11 @@ pub struct Deleted {
     pub stated: Deletes,
     /// The number of rows in the data files that position deletes hide.
     hidden: u64,
-    /// The same number in the parent.
+    /// The value of `hidden` in the parent snapshot.
     hidden_before: u64,
-    /// The number by which the summary's total of position deletes exceeds that in `stated`.
+    /// The error of the summary: the number by which its total of position deletes exceeds the
+    /// corrected total in `stated`. Later writers inherit the error, so it is stored to correct
+    /// their totals too.
     excess: u64,
 }
 codec!(struct Deleted { stated, hidden, hidden_before, excess });
@@ -45,8 +50,9 @@ impl Default for Deleted {
 }
 
 impl Deleted {
-    /// Completes the `stated` counts of a child of this snapshot: adds the totals that its writer
-    /// has left out, and takes replaced deletion vectors out of them. Returns the child's `excess`.
+    /// Completes the `stated` counts of a child of this snapshot. Fills in the totals that the
+    /// child's writer has left out, and corrects a total that still counts replaced deletion
+    /// vectors. Returns the child's `excess`.
     fn complete(&self, stated: &mut Deletes) -> u64 {
         let Deletes { added_positions: added, removed_positions: removed, .. } = *stated;
         let plus = |total: Option<u64>, more| total.unwrap_or(0).saturating_add(more);
@@ -54,14 +60,17 @@ impl Deleted {
         let continued = plus(self.stated.positions, added).saturating_sub(removed);
         let total = stated.positions.unwrap_or(continued);
 
-        // The number from the manifest list is better, but mixes position and equality deletes.
+        // `listed` is the number of deletes by the manifest list. It is more reliable than the
+        // summary, but adds up position and equality deletes. So it is used only if there are no
+        // equality deletes, and if it lies between the added deletes and the total.
         let is_usable = |rows: &u64| stated.equalities == Some(0) && (added..=total).contains(rows);
         let positions = match stated.listed.filter(is_usable) {
             Some(listed) => {
                 stated.removed_positions = continued.saturating_sub(listed);
                 listed
             }
-            // Each later writer continues a wrong total.
+            // The total is too high by just the parent's error, so the writer has inherited that
+            // error. Use the corrected count.
             None if total.checked_sub(self.excess) == Some(continued) => continued,
             None => total,
         };
@@ -70,7 +79,8 @@ impl Deleted {
         total - positions
     }
 
-    /// Continues the counts of the parent, if these are known.
+    /// Returns the counts of `snapshot`, derived from those of its parent. `parent` is `None` if
+    /// the parent's counts are unknown.
     fn after(parent: Option<Self>, snapshot: &SnapshotSummary, mut stated: Deletes) -> Self {
         let excess = parent.unwrap_or_default().complete(&mut stated);
         let Deletes { added_positions: added, removed_positions: removed, .. } = stated;
@@ -80,7 +90,9 @@ impl Deleted {
         let records = snapshot.total_records.unwrap_or(u64::MAX);
         let kept = records.saturating_sub(written);
 
-        // Without the parent's count, guess it from the totals. More deletes than rows must dangle.
+        // Without the parent's count, assume that each position delete of the parent hid one row.
+        // If that gives more deletes than the parent had rows, deletes must dangle, and the guess
+        // is 0.
         let guessed = Some(positions.saturating_add(removed).saturating_sub(added));
         let guessed = guessed.filter(|rows| *rows <= kept.saturating_add(dropped)).unwrap_or(0);
         let hidden_before = parent.map_or(guessed, |parent| parent.hidden);
@@ -89,9 +101,13 @@ impl Deleted {
             // A compaction keeps the visible rows, so the rows that it drops were hidden ones.
             hidden_before.saturating_add(written).saturating_sub(dropped)
         } else if dropped == 0 {
-            // A deletion vector repeats the one that it replaces. Other removed deletes dangled.
+            // No data file was dropped. A new deletion vector repeats the deletes of the vector
+            // that it replaces, so only the difference hides further rows. If more deletes were
+            // removed than added, the surplus was dangling, and no row comes back.
             hidden_before.saturating_add(added.saturating_sub(removed))
         } else {
+            // Data files were dropped, and the removed deletes count as theirs. The other old
+            // deletes can hide at most the rows that were kept.
             hidden_before.saturating_sub(removed).min(kept).saturating_add(added)
         };
         Self { stated, hidden: hidden.min(positions).min(records), hidden_before, excess }
@@ -108,7 +124,7 @@ impl Deleted {
         Some(dropped?.saturating_add(self.hidden).saturating_sub(self.hidden_before))
     }
 
-    /// Returns whether the snapshot has no deletes.
+    /// Returns whether the count of rows is exact, which it is only if the snapshot has no deletes.
     pub fn is_exact(&self) -> bool {
         [self.stated.positions, self.stated.equalities] == [Some(0); 2]
     }
