@@ -56,10 +56,11 @@ pub fn is_tagged(moment: &str) -> bool {
 
 /// The backups whose files are kept, by their last LSN.
 pub const BACKUPS: Table<u64, BackupHold> = Table::new(tag::BACKUPS);
-/// The facts about warehouses, by id. Most have none.
+/// The administrators' decisions about warehouses, by id. Most warehouses have no row.
 pub const WAREHOUSE_HOLDS: Table<u64, WarehouseHolds> = Table::new(tag::WAREHOUSE_HOLDS);
-/// The dropped tables that another catalog may have now. Such a table keeps its folders, in which
-/// no clean deletes, until it is registered again or erased. Nothing else brings it back.
+/// The tables that were unregistered, so that another catalog may have them now: the time of that
+/// drop, by id. Such a table keeps its folders, and no clean deletes in them, until the table is
+/// registered again or erased. Only a registration brings such a table back.
 pub const UNREGISTERED: Table<u64, u64> = Table::new(tag::UNREGISTERED);
 
 /// A backup of the cluster.
@@ -67,7 +68,7 @@ pub const UNREGISTERED: Table<u64, u64> = Table::new(tag::UNREGISTERED);
 pub struct BackupHold {
     /// The time of its moment.
     pub time_us: u64,
-    /// The time at which a job releases it. `None` if the schedule of backups does.
+    /// The time at which a job releases the hold. `None` if the schedule of backups releases it.
     pub until_us: Option<u64>,
 }
 versioned!(struct BackupHold { 1 = { time_us, until_us } });
@@ -77,7 +78,8 @@ versioned!(struct BackupHold { 1 = { time_us, until_us } });
 pub struct WarehouseHolds {
     /// The take-overs after which the catalog may lack commits, the oldest first.
     pub take_overs: Vec<Stamp>,
-    /// True if folders of earlier releases with a random name are their tables' own.
+    /// Earlier releases stored no [`Sharing`]. If this is true, a location from such a release
+    /// counts as [`Sharing::Own`] if its name looks generated, such as `orders-3fa85f64`.
     pub trusts_names: bool,
 }
 versioned!(struct WarehouseHolds { 1 = { take_overs, trusts_names } });
@@ -105,7 +107,8 @@ pub enum PinCommand {
     /// Counts that the engine of a running compaction does not take its table.
     Decline { lease: Lease },
 }
-// A release is also the payload of a job, so its tag differs from those of all other jobs.
+// `ReleaseBackups` is also the payload of a job, so its number, 100, must differ from the first
+// byte of every other job's payload.
 codec!(enum PinCommand {
     0 = Observed { command, seen },
     1 = HoldBackup { for_us },
@@ -126,9 +129,11 @@ pub struct Observed {
     pub empty: Vec<String>,
     /// The ids of the new snapshots that streaming writers have made, each with the writer's name.
     pub writers: Vec<(i64, String)>,
-    /// The ways to use the storage that the creator of a table asks for, unless it only wants keys.
+    /// The ways to reach the storage that the creator of a table asks for. `None` unless the
+    /// creator asks for remote signing.
     pub(crate) asked: Option<Ways>,
-    /// The rows of a table that moves under other checks.
+    /// What the evaluation has found out about the rows of a table that moves to a place with other
+    /// commit rules.
     pub(crate) inspected: Option<Inspected>,
 }
 versioned!(struct Observed { 2 = { empty, writers, asked, inspected }, was 1 = FirstObserved });
@@ -155,8 +160,8 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
     sharings.extend(FOLDER_SHARINGS.get(store, &id).unwrap_or_default());
     FOLDER_SHARINGS.put(store, &id, &sharings);
 
-    // The new id also answers for the files of the snapshots that the old id has removed, and for
-    // its last document.
+    // The new id takes over the retired documents of the old id, and retires the old id's last
+    // document too. So the files that those documents name are still kept, and later deleted.
     let of_both_ids = [object.id, id].into_iter().flat_map(|id| retired::of(store, id));
     let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
     let documents = of_both_ids.chain([last]).collect();

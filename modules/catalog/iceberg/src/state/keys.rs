@@ -1,4 +1,5 @@
-//! The layout of the keys, and functions to look up records.
+//! The layout of the keys, and functions to look up records. The *tag* of a key is its first byte,
+//! which names the kind of row.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -140,7 +141,9 @@ pub fn warehouse_id(store: &dyn ReadStore, name: &str) -> Option<u64> {
     })
 }
 
-/// Returns whether the name of a version means the warehouse itself. Each branch also has a tag.
+/// Returns whether `version`, the text after the `@` in `lake@main`, means the warehouse itself. It
+/// does if it is `main`, unless the catalog has a tag or branch of that name. One lookup finds
+/// either, because each branch also has a row among the catalog's tags.
 pub(crate) fn is_main(store: &dyn ReadStore, warehouse: u64, version: &str) -> bool {
     const TAG_NAMES: Table<(u64, String), bool> = Table::new(tag::TAGS);
     version == MAIN && !TAG_NAMES.contains(store, &(warehouse, MAIN.to_owned()))
@@ -216,7 +219,8 @@ pub fn entry(store: &dyn ReadStore, namespace: u64, name: &str) -> Option<Entry>
 }
 
 /// Returns the names and entries of a namespace's tables and views from the name `from` on,
-/// inclusive, in the order of the index. They include all wanted ones that the caller sees.
+/// inclusive, in the order of the index. The result has every name that matches `wanted` and that
+/// the caller sees, but may have others too, so the caller must filter it.
 pub fn entries<'s>(
     store: &'s dyn ReadStore,
     visible: &Visible<'_>,

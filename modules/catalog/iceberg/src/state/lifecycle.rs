@@ -59,13 +59,15 @@ pub struct AcceptedCommit<'a> {
     pub before: Option<&'a Definition>,
     pub after: &'a Definition,
     pub counts: &'a NewCounts,
-    /// True if it begins a new history.
+    /// True if the commit replaces the table, and so begins a new history.
     pub is_replaced: bool,
     pub upkeep: Upkeep,
 }
 
-/// The last steps of a commit, for expired snapshots and maintenance. A draft can skip them: they
-/// refuse nothing, emit no event, and write only rows whose size has a limit below that of a value.
+/// Says whether [`committed`] runs its last steps, which remove expired snapshots from the history
+/// and schedule maintenance. A trial on a draft can skip these steps, because they cannot change
+/// its result: they refuse nothing, emit no event, and write no row that could be too large to
+/// store.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Upkeep {
     Done,
@@ -286,8 +288,10 @@ pub fn recovered(
     grants::relocate(store, old.securable(to.warehouse.id), new.securable(to.warehouse.id));
 }
 
-/// Gives the folders of a dropped table to the `owner` of the table `id`, as which its document was
-/// registered. Forgets the dropped one and returns true, unless a restore may need it.
+/// Handles a client that registers the document of a dropped table again, as the new table `id`.
+/// Adds the dropped table's folders to `owner`, which is the new table's record of folders. Then
+/// forgets the dropped table and returns true, unless a point in time still has that table, so that
+/// a restore may need it.
 pub fn registered_again(
     store: &mut dyn WriteStore,
     key: &DroppedKey,
@@ -338,7 +342,9 @@ pub fn erased(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: 
     lapsed(store, now, key, dropped);
 }
 
-/// Ends the time in which a table or view can be recovered or, after that, be purged.
+/// Ends the time in which a dropped table or view can be recovered, and forgets the object. If its
+/// files are to be purged, the object stays known for the cleanup instead, and a job calls this
+/// function a second time to forget it.
 pub fn lapsed(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
     let (.., id) = key;
     if !dropped.purge || !DEFINITIONS.contains(store, &id) {
@@ -371,7 +377,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     assert!(!OBJECTS.contains(store, &object.id), "a dropped table does not exist");
     DEFINITIONS.delete(store, &object.id);
     STRUCTURES.delete(store, &object.id);
-    // The states in which it has left databases with commit rules.
+    // `DEPARTURES` has the states in which the object has left databases with commit rules.
     DEPARTURES.delete_prefix(store, &object.id);
     client_settings::CHECKED.delete(store, &object.id);
     RECENT.delete(store, &object.id);

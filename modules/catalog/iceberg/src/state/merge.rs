@@ -55,7 +55,8 @@ impl Merge {
     /// Returns the branch, if it is still as the evaluation saw it.
     ///
     /// # Errors
-    /// Fails if the branch has changed, because its renewal would lose that change.
+    /// Fails if the branch has changed. After a merge the branch begins again at the merged state,
+    /// so a change that the evaluation has not seen would be lost.
     pub fn branch(&self, store: &dyn ReadStore) -> Result<Branch, Refusal> {
         let found = branches::find(store, self.warehouse, &self.name);
         found.filter(|branch| (branch.number, branch.version) == self.state).ok_or_else(|| {

@@ -2,9 +2,15 @@
 //!
 //! An [`Object`] is small, whatever the history of the table, because each request of a client
 //! reads it and each commit writes it. SQL also needs columns and properties. They seldom change,
-//! so they are a record of their own ([`Definition`]), and so is each [`Snapshot`].
+//! so they are a record of their own ([`Definition`]), and each snapshot has a [`Commit`] record.
 //!
-//! Each record has a version byte. The golden tests fix the bytes.
+//! A *document* is a metadata file, and a *folder* is a directory or a prefix in a bucket. One URL
+//! can have several *spellings*, such as `file:/x` and `file:///x`, or `s3a://b` and `s3://b`. The
+//! second of each pair is the *normal form*, in which the catalog compares URLs. Engines compare
+//! URLs as texts, so they get back the spelling that the client chose.
+//!
+//! The encoding of a record begins with a version byte, except for the small [`Entry`] and
+//! [`Pointer`]. Golden tests compare the encodings with fixed bytes.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +41,9 @@ pub struct Warehouse {
     pub name: String,
     /// The URL of its folder, without a slash at the end.
     pub location: String,
-    /// The properties as written in `CREATE EXTERNAL CATALOG`.
+    /// The properties from `CREATE EXTERNAL CATALOG`, with the changes of `ALTER CATALOG`. They
+    /// include the catalog's comment. They lack the folder's URL, which is in `location`, unless
+    /// the user spelled that URL in another way than the normal form.
     pub properties: Properties,
     /// The time of creation.
     pub created: Stamp,
@@ -71,8 +79,9 @@ pub struct Object {
     pub namespace: u64,
     /// The name.
     pub name: String,
-    /// The number of the last change, of the metadata or of the name. Names of metadata documents
-    /// begin with it. A command names the version that it replaces.
+    /// A number that grows with each change of the metadata or of the name. The file names of
+    /// documents begin with this number. A command carries the version that it expects to replace,
+    /// so that `apply` notices a concurrent change.
     pub version: u64,
     /// The current metadata document.
     pub metadata: Pointer,
@@ -83,12 +92,12 @@ pub struct Object {
     /// The earlier locations of an object that was moved. Its old files are still there, so no
     /// other object gets a folder in them.
     pub left: Vec<String>,
-    /// The version of the format.
+    /// The `format-version` of the document.
     pub format: u64,
     /// The id of the current snapshot of a table, or of the current version of a view.
     pub current: Option<i64>,
-    /// The number under which the table's snapshots are stored, and the number of those that were
-    /// ever added there.
+    /// The id of the table's *history*, which is the list of its [`Commit`] records, and the number
+    /// of snapshots that were ever added to that history.
     pub history: (u64, u64),
     /// The time of creation.
     pub created: Stamp,
@@ -120,17 +129,17 @@ pub struct Pointer {
 }
 codec!(struct Pointer { location, digest });
 
-/// The definition of a table or view, for SQL and for commit rules. Long values of properties are
-/// cut: see [`Summary`](crate::format::metadata::Summary).
+/// The columns and properties of a table or view, copied from its document for SQL and for commit
+/// rules. Long values of properties are cut: see [`Summary`](crate::format::metadata::Summary).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Definition {
     /// The columns.
     pub columns: Vec<Column>,
-    /// The part of the schema that the columns have.
+    /// Says whether `columns` has the whole schema, or was shortened.
     pub extent: Extent,
-    /// The partition spec, which only the catalog 1.0.0 has stored.
+    /// The partition spec. Only release 1.0.0 of the catalog filled this field.
     pub partition: String,
-    /// The sort order, which only the catalog 1.0.0 has stored.
+    /// The sort order. Only release 1.0.0 of the catalog filled this field.
     pub sort: String,
     /// The properties.
     pub properties: Properties,
@@ -172,18 +181,22 @@ impl Codec for Definition {
     }
 }
 
-/// The facts about the last commits to a table or view that its document does not have.
+/// What the catalog remembers of the last commits to a table or view, and of its current document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Recent {
-    /// The fingerprints of the commits, the oldest first.
+    /// The digests of the last commit requests, the oldest first. The catalog recognises by them a
+    /// request that a client sends again, and does not apply that request twice.
     pub requests: Vec<u64>,
     /// The time of the last change of the partitioning, in microseconds since 1970; 0 for none.
     pub partitioned_us: u64,
     /// The number of snapshots in the document. The history may have fewer.
     pub snapshots: u64,
-    /// The facts about the document of a table. Earlier releases did not record them.
+    /// The facts by which maintenance decides without reading a table's document, such as the time
+    /// of the oldest snapshot. `None` if an earlier release made the last commit.
     pub size: Option<Size>,
-    /// The outline of a large document. It counts only for a pointer with its digest.
+    /// The byte ranges of a large document that the next commit need not parse. The outline has the
+    /// digest of the document that it describes, and is valid only while the object's [`Pointer`]
+    /// has the same digest.
     pub outline: Option<Outline>,
 }
 
@@ -262,10 +275,11 @@ pub struct DroppedPlace {
 versioned!(struct DroppedPlace { 1 = { warehouse, catalog, levels, user, at } });
 
 impl Warehouse {
-    /// The property with the URL of the folder. It is stored only if it is not in normal form.
+    /// The property in which `CREATE EXTERNAL CATALOG` gives the URL of the folder. `properties`
+    /// keeps it only to remember a spelling other than the normal form, such as `s3a://b/lake`.
     pub(crate) const FOLDER: &str = "iceberg.catalog.warehouse";
 
-    /// Returns the spelling with which the warehouse was created.
+    /// Returns the spelling of the folder's URL in `CREATE EXTERNAL CATALOG`.
     pub(crate) fn spelling(&self) -> Spelling {
         Spelling::of(self.properties.get(Self::FOLDER).unwrap_or(&self.location))
     }
@@ -277,7 +291,8 @@ impl Pointer {
         Spelling::undo(&self.location)
     }
 
-    /// Returns the spelling of its table or view.
+    /// Returns the spelling of the document's URL, which is also the spelling of the location of
+    /// the table or view.
     pub(crate) fn spelling(&self) -> Spelling {
         Spelling::of(&self.location)
     }

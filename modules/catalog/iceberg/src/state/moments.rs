@@ -8,9 +8,10 @@
 //! of the first undo row after it, or else the present one. [`Past`] is a store that reads so, and
 //! the code for the present works on it unchanged.
 //!
-//! The branches and properties of a table are only in its document. So a commit carries their
-//! earlier values, which become undo rows too. [`table_at`] puts them into the newest document, in
-//! which [`keep`] has left all that they refer to. [`prune`] removes the rows that no moment needs.
+//! The Iceberg branches and the full properties of a table are only in its document. So a commit
+//! carries their earlier values, which become undo rows too. [`table_at`] puts them into the newest
+//! document, in which [`keep`] has left all that they refer to. [`prune`] removes the rows that no
+//! moment needs.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -23,9 +24,11 @@
 //! | 38 | warehouse id, object id | LSN before which the table is erased |
 //! | 39 | object id, history id, part | none: only a changed key, for the parts of a document |
 //!
-//! An *object* is a table or view, and its *definition* has its columns and properties. A *history
-//! id* (`history.0`) names a table's list of snapshots. A table is *erased* if `ERASE TABLE` has
-//! removed it from earlier moments. A `Stamp` is an LSN with its time.
+//! In this table, a numbered *tag* is the first byte of a key. Elsewhere a tag is a [`Tag`]: a name
+//! that keeps a moment of the whole catalog. An *object* is a table or view, and its *definition*
+//! has its columns and properties. A *history id* (`history.0`) names a table's list of snapshots.
+//! A table is *erased* if `ERASE TABLE` has removed it from earlier moments. A `Stamp` is an LSN
+//! with its time.
 
 use quorate_guest::{Table, versioned};
 
@@ -112,9 +115,10 @@ pub struct Undo {
 versioned!(struct Undo { 1 = { time_us, value } });
 
 impl Held {
-    /// Returns the *line* of a record. The newest document of a line serves all moments with a
-    /// record of that line. A table stays on its line until it gets another history. A view begins
-    /// a new line with each version.
+    /// Returns the number of the *line* of a record. A line is a series of records of one object
+    /// whose states can all be read from one document, the newest of the series. A table stays on
+    /// its line through ordinary commits, until it is replaced and gets another history. A view
+    /// begins a new line with each version.
     pub fn line(object: &Object) -> u64 {
         if object.kind == Kind::Table { object.history.0 } else { object.version }
     }

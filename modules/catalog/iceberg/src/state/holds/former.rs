@@ -24,7 +24,8 @@ use crate::state::model::{Dropped, Object, Warehouse};
 use crate::state::moments::{ERASED, HELD, JOURNALS, records_at};
 use crate::state::owners::{self, Part};
 
-/// The number of former ids of a table, one for each possible backup. The oldest are forgotten.
+/// The most former ids that a table remembers, which allows one for each possible backup. The
+/// oldest are forgotten.
 const IDS_MAX: usize = 2000;
 
 /// The part of a table's ledger that remembers the table from before it was dropped and came back.
@@ -94,8 +95,9 @@ pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Ve
     }
 
     let Former { ids, mut binned } = LEDGERS.get(store, &id).unwrap_or_default().former;
-    // A backup does not delay the purge of a table that it has in the recycle bin.
-    // A table loses its row in `DEFINITIONS` when it can no longer be recovered.
+    // A backup that has the table only in the recycle bin does not delay the table's purge. So the
+    // document from the bin is kept only while the table is live or recoverable. A table loses its
+    // row in `DEFINITIONS` when it can no longer be recovered.
     binned.retain(|&(first, last), _| {
         let erased = ERASED.get(store, &(warehouse.id, id)).unwrap_or(0);
         has_backup(store, (first.max(erased), last)) && DEFINITIONS.contains(store, &id)

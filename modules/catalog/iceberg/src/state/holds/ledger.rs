@@ -32,15 +32,17 @@ use crate::state::maintenance::settings::Settings;
 use crate::state::model::Object;
 use crate::state::moments::{NO_JOURNAL, REFS_TOLD_MAX};
 
-/// The ledgers of tables and views. One that has had no commit since an earlier release has none.
+/// The ledgers of tables and views, by id. An object has no row if an earlier release made its last
+/// commit.
 pub const LEDGERS: Table<u64, Ledger> = Table::new(tag::LEDGERS);
 
 /// The number of stamps that a commit reads or writes. With more, all snapshots count as just used.
 const STAMPS_MAX: usize = 256;
-/// The number of streaming writers of a table. Beyond it, the two oldest become one.
+/// The most streaming writers that a ledger lists. Beyond that, the writer with the oldest commit
+/// is forgotten, and the next writer keeps its uncommitted files.
 const WRITERS_MAX: usize = 32;
-/// The number of compactions that the search for the last writer passes. Beyond it, each writer
-/// counts as the last.
+/// The most compactions that [`StreamingWriter::is_last`] skips on its way back from the current
+/// snapshot. If there are more, every writer counts as the last one, and so keeps its files.
 const MERGES_MAX: usize = 64;
 /// The number of registrations of a table that are remembered after one take-over.
 const REGISTERED_MAX: usize = 16;
@@ -71,9 +73,10 @@ pub struct StreamingWriter {
     snapshot: i64,
     /// The time of its last commit.
     pub last_us: u64,
-    /// A time before which it has no files that wait for a commit.
+    /// The writer may still commit files that it has written from this time on, but no older ones.
     pub pending_us: u64,
-    /// The end of its last pause. It may then have several checkpoints to commit.
+    /// The time at which the writer last resumed after a pause. After a pause, a writer may have
+    /// the files of several checkpoints to commit.
     resumed_us: u64,
 }
 codec!(struct StreamingWriter { name, snapshot, last_us, pending_us, resumed_us });
@@ -280,7 +283,8 @@ impl Ledger {
             let last_us = now_us;
             self.writers.push(StreamingWriter { name, snapshot, last_us, pending_us, resumed_us });
 
-            // The next writer answers for the forgotten one, so that its waiting files stay.
+            // The list is full, so the oldest writer is forgotten. The next writer takes over its
+            // `pending_us`, so that the uncommitted files of the forgotten writer stay.
             if self.writers.len() > WRITERS_MAX {
                 let oldest = self.writers.remove(0);
                 self.writers[0].pending_us = self.writers[0].pending_us.min(oldest.pending_us);
@@ -336,7 +340,8 @@ impl StreamingWriter {
         self.last_us.saturating_add(settings.pause_us())
     }
 
-    /// Returns whether only compactions came after its last snapshot.
+    /// Returns whether this writer is the table's last one: only compactions came after its
+    /// snapshot.
     pub fn is_last(&self, store: &dyn ReadStore, table: &Object) -> bool {
         let before_compaction = |id: &i64| {
             let found = history::find(store, table.history.0, *id)?.snapshot;

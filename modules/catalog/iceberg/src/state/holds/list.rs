@@ -64,7 +64,8 @@ pub enum Hold {
     Retired { document: String, used_us: u64, until_us: u64 },
     /// A streaming writer may still commit the files from a time on.
     Writer { name: String, pending_us: u64, until_us: Option<u64> },
-    /// A folder of a table that has any hold.
+    /// A folder of a table, with what a cleanup may delete there. A table lists all its folders if
+    /// it has any other hold, or if any of its folders is not [`Sharing::Own`].
     Folder { url: String, sharing: Sharing },
     /// `gc.enabled` is off.
     Gc,
@@ -172,13 +173,16 @@ pub fn of_object(
     for (take_over_lsn, fork) in ledger.forks {
         holds.extend(fork.displaced.into_iter().map(Hold::Displaced));
         match removal::dropped(store, id).map(|(_, dropped)| dropped.at.lsn) {
-            // A purge of a table that was dropped after the take-over gives up those commits too.
+            // The table was dropped after the take-over, and is purged. The user thereby gave up
+            // the commits of the earlier owner too.
             Some(lsn) if lsn > take_over_lsn && is_purged => continue,
-            // The earlier owner may have recovered it.
+            // The table is dropped here, but the earlier owner may have recovered it, so its last
+            // document stays.
             Some(_) => holds.push(Hold::Document(last.clone())),
             None => {}
         }
-        // A registration before the take-over may have brought it, with the lost commits.
+        // The shared document stays too. A client may have registered it before the take-over, and
+        // so have brought in commits that the catalog lacked.
         if fork.base != *last {
             holds.push(Hold::Document(fork.base.clone()));
         }

@@ -19,11 +19,12 @@ use crate::shared::keys::tag;
 use crate::state::keys::OWNERS;
 use crate::state::maintenance::settings::Settings;
 
-/// The documents by the ids of their tables and by [`OLDER`] or [`NEWER`], the oldest first.
+/// The retired documents of each table, the oldest first. The list is split into a long row,
+/// [`OLDER`], and a short one, [`NEWER`].
 const RETIRED: Table<(u64, u8), Vec<Retired>> = Table::new(tag::RETIRED);
 const OLDER: u8 = 0;
 const NEWER: u8 = 1;
-/// The number of documents in the row [`NEWER`]. Most commits rewrite only that short row.
+/// The most documents in the row [`NEWER`]. Most commits rewrite only that short row.
 const NEWER_MAX: usize = 16;
 /// The number of documents that a table keeps when both rows are written: three weeks of hourly
 /// expiries.
@@ -49,7 +50,10 @@ pub fn record(
 ) {
     let Some((old, used_us)) = commit.old.zip(ledger.last_use_us(store, commit)) else { return };
 
-    // A proof must outlast the minimum age. Other documents may be forgotten after that age.
+    // If the cleanup needs the documents as proof, they must stay beyond the minimum age, so none
+    // is forgotten by age (0). Otherwise a document may be forgotten after
+    // `maintenance.min-file-age`, because the cleanup then finds its files as orphans. Other
+    // documents may be forgotten after that age.
     let before_us = if needs_proof(store, old.id, ledger) {
         0
     } else {
@@ -89,10 +93,12 @@ pub(super) fn save(store: &mut dyn WriteStore, id: u64, mut all: Vec<Retired>) {
     }
 }
 
-/// Returns whether a table has a folder in which only dead files may go.
+/// Returns whether a cleanup may have to spare orphans in some folder of a table, and so needs the
+/// retired documents to prove which files are dead.
 fn needs_proof(store: &dyn ReadStore, id: u64, ledger: &Ledger) -> bool {
     let owner = OWNERS.get(store, &id).expect("a commit gives its table folders");
-    // Another table with the same path may have it as a shared one, or have a streaming writer.
+    // Every path counts, because another table may use the same path. For that table the path may
+    // be `Shared`, or that table may have a streaming writer.
     let mut folders = sharing::of(store, id, &owner).into_iter();
     // A `Shared` folder may have files of other programs. A path is a folder that a property such
     // as `write.data.path` names.

@@ -1,14 +1,18 @@
 //! Records whether other programs may have files in a table's folder (a directory or a prefix).
 //!
-//! The answer, a [`Sharing`], decides which files a cleanup may delete there. For example, a table
-//! that is registered in `s3://b/old` may lie among the files of another catalog, which look like
-//! orphans. `apply/folder_sharing.rs` stores the answer when a table gets a folder.
+//! The answer, a [`Sharing`], decides which files a cleanup may delete there. A cleanup knows two
+//! kinds of garbage: a *dead* file belonged to a snapshot that the catalog knows to be removed, and
+//! an *orphan* is a file that no snapshot is known to have named. For example, a table that is
+//! registered in `s3://b/old` may lie among the files of another catalog. Those files look like
+//! orphans, but must stay. `apply/folder_sharing.rs` decides and stores the sharing when a table
+//! gets a folder.
 //!
 //! A folder is either a *location* of the table, or a *path* that one of its properties names, such
 //! as `write.data.path`.
 //!
-//! An `Owner` lists the folders of one table or view. A *staged* table is one that a later commit
-//! will create.
+//! An `Owner` lists the folders of one table or view. A client can create a table in two requests:
+//! the first *stages* the table, which reserves its folders, and the second is a commit that
+//! creates the table.
 
 use std::collections::BTreeMap;
 
@@ -22,23 +26,31 @@ use crate::state::keys::OWNERS;
 use crate::state::owners::{self, Folder, Holder, Owner, Part};
 use crate::state::removal;
 
-/// The sharing of the folders of a table or view, by URL. Folders of earlier releases are missing.
+/// The sharing of each folder, by the id of the table or view and then by the folder's URL. A
+/// folder that a table got under an earlier release has no entry, so [`of`] guesses its sharing.
 pub const FOLDER_SHARINGS: Table<u64, BTreeMap<String, Sharing>> = Table::new(tag::TENURES);
 
-/// The files that a clean may delete in a folder.
+/// Whether other programs may have files in a folder, and so what a cleanup may delete there.
+///
+/// A folder that may have had files when the table got it is `Shared` or `Foreign`. The privileges
+/// of the user who gave the folder to the table decide which. An administrator can change the
+/// sharing later, with `EXECUTE own_folders()` or `EXECUTE share_folders()`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sharing {
-    /// Orphans and dead files: the folder was empty when its table got it.
+    /// The folder was empty when the table got it. A cleanup deletes dead files and orphans.
     Own,
-    /// Only dead files: those of snapshots that the catalog saw go.
+    /// The folder may have files of other programs, and the user had `SELECT` and `INSERT` on all
+    /// tables of the catalog. A cleanup deletes dead files, but no orphans.
     Shared,
-    /// None. The folder had files, and its user could make any of them look dead.
+    /// The folder may have files of other programs, and the user lacked those privileges. A cleanup
+    /// deletes nothing. Otherwise that user could have any file in the folder deleted, by adding
+    /// the file to a snapshot and then expiring the snapshot.
     Foreign,
 }
 codec!(enum Sharing { 0 = Own, 1 = Shared, 2 = Foreign });
 
 impl Sharing {
-    /// Returns the word in relations.
+    /// Returns the word that system tables such as `quorate.warehouse_folders` show.
     pub fn name(self) -> &'static str {
         match self {
             Self::Own => "OWN",
@@ -52,8 +64,10 @@ impl Sharing {
 pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Folder, Sharing)> {
     let stored = FOLDER_SHARINGS.get(store, &id).unwrap_or_default();
 
-    // A folder of an earlier release has no row, and nothing tells whether the catalog made it or a
-    // client registered it. Its random name counts only if an administrator says so.
+    // Earlier releases stored no sharing, so such a folder counts as `Shared`. A location with a
+    // random name was probably made for this table, but a client may also have registered it with
+    // files of others in it. So that location, and the folders in it, count as `Own` only after an
+    // administrator has run `ALTER CATALOG .. EXECUTE own_folders()`, which sets `trusts_names`.
     let guessed = |folder: &Folder| {
         let is_around = |outer: &&Folder| outer.url == folder.url || is_in(&folder.url, &outer.url);
         let is_own = owner.folders.iter().filter(is_around).any(has_random_name)
@@ -66,7 +80,11 @@ pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Fold
     owner.folders.iter().map(|folder| (folder, sharing(folder))).collect()
 }
 
-/// Returns whether a location ends as those that the catalog or Trino make up, and not in a date.
+/// Returns whether a folder is a location whose name looks generated, such as `orders-3fa85f64`.
+///
+/// This catalog ends the name of a new location with 8 random hexadecimal digits, and Trino with
+/// the 32 digits of a UUID. A person may also write 8 digits, as in `orders-20240131`. So 8 digits
+/// count only if they do not look like a date, and no client is known to have chosen the folder.
 fn has_random_name(folder: &Folder) -> bool {
     let end = folder.url.rsplit('-').next().unwrap_or_default();
     let is_date = end.parse::<u32>().is_ok() && (end.starts_with("19") || end.starts_with("20"));
@@ -76,12 +94,15 @@ fn has_random_name(folder: &Folder) -> bool {
         && (end.len() == 32 || end.len() == 8 && folder.chosen_us.is_none() && !is_date)
 }
 
-/// Returns the sharing that a table or view takes over with the folder `url`, if any is known. `id`
-/// is `None` for a new object.
+/// Returns the sharing that the folder `url` has already, and keeps when a table or view gets it.
+/// Returns `None` if no earlier sharing applies. `id` and `uuid` identify that table or view, and
+/// `id` is `None` if it is new. `effects` describes the request that gives it the folder.
 ///
-/// The folder may lie in one of the object's own, be a path of a live table, or come from the same
-/// table while that was staged or dropped. A folder that any other table has left does not count,
-/// because other programs may have come there since.
+/// A sharing applies in three cases, which are tried in this order. First, the table has `url`
+/// already, or has a location around it. Second, the same table had `url` as a location while it
+/// was staged, or before it was dropped. Third, `url` is a path of any live table, or of that
+/// staged or dropped one. The folder of any other dropped table does not count, because other
+/// programs may have written there since the drop.
 pub fn known(
     store: &dyn ReadStore,
     id: Option<u64>,
@@ -90,8 +111,9 @@ pub fn known(
     url: &str,
 ) -> Option<Sharing> {
     let is_same_table = |other: &u64| match OWNERS.get(store, other).map(|owner| owner.holder) {
-        // Of the requests that create a table, only the end of a staging is a commit.
-        // Only a commit has a digest in `request`.
+        // A staged table is taken for this table if the request is a commit, because a commit
+        // creates a table only as the second request of a staged creation. A plain creation or a
+        // registration is no commit, and has no digest in `effects.request`.
         Some(Holder::Staged { .. }) => effects.request.is_some(),
         _ => removal::dropped(store, *other).is_some_and(|(_, dropped)| {
             effects.origin == Origin::Registered && dropped.object.uuid.eq_ignore_ascii_case(uuid)

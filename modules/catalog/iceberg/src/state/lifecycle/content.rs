@@ -50,6 +50,8 @@ pub fn remove(store: &mut dyn WriteStore, now: Stamp, first: Option<u64>) {
         for namespace in nested {
             detach(store, now, namespace, &place);
         }
+        // The step has not used up its budget, so both scans have reached their ends, and the place
+        // is empty.
         if left > 0 {
             DROPPED_PLACES.delete(store, &id);
         }
@@ -68,7 +70,8 @@ pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &Dropped
     due::forgotten(store, warehouse, id);
     bindings::forget(store, warehouse, id);
     guards::note(store, (warehouse, &levels, id), None);
-    // Those on tables stay as long as the tables can be recovered.
+    // Only the grants on the database itself are removed. The grants on its tables stay as long as
+    // the tables can be recovered.
     let on = Securable::database(warehouse, id);
     grants::removal::begin(store, &on.without_content());
     let place = DroppedPlace { levels, ..dropped.clone() };
@@ -77,7 +80,8 @@ pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &Dropped
     DROPPED_PLACES.put(store, &id, &place);
 }
 
-/// Tells who dropped a namespace, or the table or view with this name in it.
+/// Records the event of a drop, with the user who dropped `place`. The event is about the table or
+/// view `name` in `place` or, without a name, about the namespace itself.
 pub(crate) fn tell(
     store: &mut dyn WriteStore,
     now: Stamp,

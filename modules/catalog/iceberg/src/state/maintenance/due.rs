@@ -36,8 +36,9 @@ use crate::state::records::branches::{BRANCHES, LAYERS};
 const DOUBLINGS_MAX: u32 = 10;
 /// The time from the beginning of a branch for which compactions wait for its merge: six hours.
 const BRANCH_WAIT_US: u64 = 6 * 3_600_000_000;
-/// The multiple of `maintenance.small-files` from which a compaction waits for no branch. Jobs that
-/// overlap always have a young branch.
+/// The multiple of `maintenance.min-small-files` from which a compaction waits for no branch. If
+/// pipelines on branches overlap in time, some branch is always young, and the compaction would
+/// otherwise wait forever.
 const URGENT_FACTOR: u64 = 20;
 
 /// Updates the switch and the tasks of a table or view after a commit. `properties` are those that
@@ -50,7 +51,9 @@ pub fn committed(
 ) {
     let key = (warehouse.id, object.id);
     let set = summary.properties.iter().find(|change| change.name == SWITCH);
-    // A registered document switches nothing on: nobody has checked that its writer may do so.
+    // A registered metadata file may have `maintenance = on`, but nobody has checked that its
+    // writer may switch maintenance on. So a registration can only keep a switch that is on
+    // already.
     if settings::is_registered(summary) {
         if settings::switch(store, key, properties) != Some(true) {
             settings::set_switch(store, key, None);
@@ -136,7 +139,8 @@ fn first_expiry_us(settings: &Settings<'_>, object: &Object, size: Option<&Size>
     if !may_delete_files(settings.own()) {
         return None;
     }
-    // Only the document tells about a table whose last commit was one of an earlier release.
+    // `size` is missing if an earlier release made the last commit. Only the metadata file then
+    // tells what can expire, so an expiry is due at once if the table ever had a snapshot.
     // `history.1` is the number of snapshots that the table has ever had.
     let Some(size) = size else { return (object.history.1 > 0).then_some(0) };
 
@@ -215,7 +219,8 @@ pub fn needs_merge(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
     has_small_files(settings, plan, load, 1)
 }
 
-/// Returns whether a table has so many such files that its compaction waits for no branch.
+/// Returns whether a table has so many new small files and delete files that its compaction waits
+/// for no branch.
 pub(super) fn is_urgent(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
     has_small_files(settings, plan, load, URGENT_FACTOR)
 }

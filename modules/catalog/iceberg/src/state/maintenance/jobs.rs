@@ -29,8 +29,10 @@ const STEP_ROWS: usize = 64;
 pub const PATIENCE_US: u64 = 60 * SECOND_US;
 /// The time for which an order waits while workers do other tasks of its kind in its catalog.
 const QUEUED_US_MAX: u64 = 24 * 60 * PATIENCE_US;
-/// The time for which a compaction waits for an unknown worker, if all known workers lack an
-/// engine. Workers look twice a second, but only every four seconds until a catalog has had a task.
+/// The time for which an ordered compaction waits if all known workers lack an engine. A worker
+/// that has made no offer may still have an engine, and needs this time to ask for the task.
+/// Workers ask twice a second, but only every four seconds until some catalog has had a task. Until
+/// then, the longer `FIRST_GRACE_US` applies.
 const GRACE_US: u64 = 2 * SECOND_US;
 const FIRST_GRACE_US: u64 = 6 * SECOND_US;
 
@@ -172,8 +174,8 @@ fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
     let is_queued = task.state == State::Waiting && tally.running > 0;
     let patience_us = if is_queued { QUEUED_US_MAX } else { patience_us(store, &task) };
     if now_us < since_us.saturating_add(patience_us) {
-        // A queued order is looked at each minute, because its patience shrinks when the queue
-        // ends.
+        // An order that waits behind running tasks may wait for a day, but only for a minute once
+        // no such task runs. So the job looks at that order every minute.
         let from_us = if is_queued { now_us } else { since_us };
         let next_us = from_us.saturating_add(patience_us.min(PATIENCE_US));
         return begin(store, next_us, Job::Watch { task: number });

@@ -5,8 +5,9 @@
 //! EXECUTE`, and ends for good. A *scheduled* task is tried again after a pause, and leaves a
 //! *plan* for its successor. `Work::Merge` is a compaction.
 //!
-//! The lease of a task has the number of its attempt, and ends by the time of the log. A result
-//! counts until another worker has got the task. A repeated result changes nothing.
+//! The lease of a task has the number of its attempt, and ends by the time of the log. A worker's
+//! result is accepted even after its lease has ended, until the next attempt at the task begins. A
+//! result that is sent twice changes nothing.
 //!
 //! A task's `lease_us` has the length of its lease and then its end. Its `slot` is the key of its
 //! plan. A *tally* counts the tasks of one kind in a catalog. An attempt *yields* if it loses
@@ -37,8 +38,8 @@ const STALE_MAX: usize = 64;
 const RETRY_US: u64 = 60 * SECOND_US;
 /// The number of times that the pause doubles.
 const DOUBLINGS_MAX: u64 = 8;
-/// A task in a warehouse of another cluster pauses as after this many doublings. It is also the
-/// limit for a task that loses against writers.
+/// A worker skips a task if another cluster owns the warehouse. The task then waits for the first
+/// pause, doubled this many times. The pause of a task that yields doubles at most this often.
 const DOUBLINGS_SKIPPED: u64 = 4;
 /// The number of failures in a row after which a scheduled task waits for a commit.
 pub const FAILURES_MAX: u64 = 50;
@@ -56,7 +57,8 @@ pub fn paused() -> Refusal {
     Refusal::new(Reason::Argument, "Maintenance is paused. RESUME MAINTENANCE lets tasks run again")
 }
 
-/// Checks that a kind of work may run. After a leap of the time, only compactions may.
+/// Checks that a kind of work may run. Nothing runs during `PAUSE MAINTENANCE`. After the clock has
+/// leapt, only compactions run, because expiries and cleans delete by age.
 pub(crate) fn check_running(store: &dyn ReadStore, work: Work) -> Result<(), Refusal> {
     if control(store).is_paused {
         return Err(paused());
@@ -86,7 +88,8 @@ pub struct Target {
 }
 
 impl Target {
-    /// Returns the target of a task, or `None` if it was dropped or is no longer maintained.
+    /// Returns the target of a task, or `None` if the target was dropped or maintenance is off for
+    /// it. An ordered task on a table keeps its target even while maintenance is off.
     pub fn of(store: &dyn ReadStore, task: &Task) -> Option<Self> {
         let warehouse = WAREHOUSES.get(store, &task.warehouse)?;
         let Some(table) = &task.table else {
@@ -208,7 +211,8 @@ fn take(
             return None;
         }
 
-        // The merge of that branch would undo the compaction.
+        // If a young branch has changed the table, the merge of that branch would undo the
+        // compaction. So the compaction waits, unless the table has very many small files.
         if let Some(branch) = due::awaited_branch(store, now_us, task.warehouse, object.id)
             && !target.read(store, |settings| due::is_urgent(settings, &plan, plan.began.0))
         {
@@ -305,7 +309,9 @@ pub(crate) fn running(store: &dyn ReadStore, lease: Lease) -> Result<(Task, Ware
 /// Returns the target of a task on which work may go on.
 ///
 /// # Errors
-/// Fails if maintenance is paused or off, or if the table was dropped.
+/// Fails if [`check_running`] does, or if the table or catalog was dropped. Switching maintenance
+/// off stops a scheduled task, but not an ordered task on a table. A task for a whole catalog stops
+/// when maintenance is off everywhere in that catalog.
 pub fn going_on(store: &dyn ReadStore, task: &Task) -> Result<Target, Refusal> {
     check_running(store, task.work)?;
     let message = "The task has ended: its table was dropped, or maintenance was switched off";
@@ -455,7 +461,8 @@ pub fn expired(
 ) {
     task.snapshots += round.swap.as_ref().map_or(0, |swap| swap.summary.removed.len() as u64);
 
-    // The statement of an order goes on with the next round, under the same lease.
+    // An ordered expiry needs a further round. The `ALTER TABLE .. EXECUTE` that ordered it runs
+    // that round under the same lease, so the lease is extended.
     if task.order.is_some() && round.is_partial {
         task.lease_us.1 = now_us.saturating_add(task.lease_us.0);
         return queue::save(store, number, Some(&task));
@@ -480,7 +487,8 @@ pub fn expired(
     }
 }
 
-/// Adds an ordered task. An expiry is at once that of `user`, whose statement does it.
+/// Adds an ordered task. An ordered expiry needs no worker, because the user's statement does the
+/// work itself. So the expiry starts at once, with `user` as its worker.
 ///
 /// # Errors
 /// Fails if maintenance is paused, or if the number is taken.
@@ -512,7 +520,7 @@ pub fn order(
 /// Checks that the caller may work for all catalogs.
 ///
 /// # Errors
-/// Fails unless it may do everything with their objects, or has `OPERATE`.
+/// Fails unless the caller may do everything with the objects of all catalogs, or has `OPERATE`.
 pub fn check_worker(access: &Access<'_>) -> Result<(), Denied> {
     if access.maintains() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
 }

@@ -33,7 +33,8 @@ pub const INSTALL: &str = "Install Quorate's wheel with its extra [compaction] (
 pub struct Offer {
     /// True if the engine serves catalogs in general.
     pub is_general: bool,
-    /// The catalogs for which the opposite holds, in lower case.
+    /// The lower-case names of the catalogs that the engine does not serve if `is_general` is true,
+    /// or else of the only catalogs that it serves.
     pub exceptions: Vec<String>,
 }
 versioned!(struct Offer { 1 = { is_general, exceptions } });
@@ -76,7 +77,9 @@ pub fn claimed(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) {
     }
 }
 
-/// Ends the offers for a catalog whose order no worker has taken, unless the workers may be busy.
+/// Takes the workers that have offered an engine for a catalog for dead, and empties their offers.
+/// Call this when no worker has taken an order in that catalog. Does nothing while any compaction
+/// runs, because the workers may only be busy.
 pub fn disproved(store: &mut dyn WriteStore, warehouse: &Warehouse) {
     if is_merging(store) {
         return;
@@ -96,7 +99,8 @@ pub fn worker(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
 
 /// Returns whether workers are known, and all of them lack an engine for a catalog.
 pub fn lacks_engine(store: &dyn ReadStore, warehouse: &Warehouse) -> bool {
-    // An unknown worker asks for no task while it compacts.
+    // A running compaction may be the work of a worker that has an engine but has made no offer.
+    // That worker asks for no task while it is busy, so the catalog cannot learn of its engine.
     has_any(store) && worker(store, warehouse).is_none() && !is_merging(store)
 }
 

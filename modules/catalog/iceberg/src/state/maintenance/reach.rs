@@ -8,7 +8,8 @@
 //! worker has seen that all its documents name only files in its own folders, and until its next
 //! commit. So a folder concerns only the owners that overlap with it, the unconfined tables, and
 //! the *strays*: tables that the catalog does not know, and that may name files outside of their
-//! folders. A state without these rows claims nothing, so there is no migration.
+//! folders. Without the rows below, every table counts as unconfined. That is safe, so the state of
+//! an earlier release needs no migration.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -84,15 +85,17 @@ codec!(struct CleanupPass { time_us, outdated });
 /// A finding of a clean.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CleanupFinding {
-    /// The worker has read these ids. Those with a [`version`] were confined at it.
+    /// The worker has read the tables with these ids. An id has a [`version`] if the table was
+    /// confined at that version, and `None` otherwise.
     Confined(BTreeMap<u64, Option<u64>>),
-    /// It has cleaned these tables. Those with true need a further visit.
+    /// The worker has cleaned these tables. `true` marks a table that needs a further visit.
     Cleaned(BTreeMap<u64, bool>),
-    /// It has read the documents in these folders. Those with true may name files anywhere.
+    /// The worker has read the documents of unknown tables in these folders. `true` marks a folder
+    /// whose documents may name files anywhere.
     Strays(BTreeMap<String, bool>),
-    /// It has reported all strays of the warehouse.
+    /// The worker has reported all strays of the warehouse.
     Searched,
-    /// It has cleaned all tables of the warehouse.
+    /// The worker has cleaned all tables of the warehouse.
     Visited,
     /// The worker has deleted the garbage of these ended incarnations of branches, and of these
     /// erasures.
@@ -187,6 +190,8 @@ pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, object: &Object) {
     let (id, document) = (object.id, object.metadata.normal());
     let folder = document.rsplit_once('/').map_or("", |(folder, _)| folder);
 
+    // The forgotten table becomes a stray, unless it is known to name only files in its one folder,
+    // its documents lie in that folder too, and no other owner has a folder inside.
     let is_harmless = is_confined(store, id)
         && OWNERS.get(store, &id).is_some_and(|owner| owner.folders.len() == 1)
         && table_folder(folder) == object.location

@@ -38,7 +38,8 @@ const HOUR_US: u64 = 3600 * SECOND_US;
 const DAY_US: u64 = 24 * HOUR_US;
 /// The longest pause of a streaming writer while its property is not understood: a century.
 const UNCLEAR_PAUSE_US: u64 = 36_500 * DAY_US;
-/// The number of switches that are read to learn that a catalog has none that is on.
+/// The number of switches that [`is_used`] reads. If a catalog has more, that function assumes that
+/// one of them is on.
 const SWITCHES_MAX: usize = 256;
 
 /// The settings of a table, a database or a catalog.
@@ -160,7 +161,10 @@ impl<'a> Settings<'a> {
 
     /// Returns the time after which a streaming writer counts as ended.
     pub(crate) fn pause_us(&self) -> u64 {
-        // Cleans by hand go on, and a writer that is forgotten does not come back.
+        // If `maintenance.longest-pause` is not understood, no writer may count as ended. Turning
+        // maintenance off is not enough: cleans that are run by hand still delete files, and a
+        // writer that the catalog has once forgotten is not remembered when the property is
+        // corrected.
         if self.doubts().any(|(_, doubt)| doubt.is_about(LONGEST_PAUSE)) {
             return UNCLEAR_PAUSE_US;
         }
@@ -177,8 +181,10 @@ impl<'a> Settings<'a> {
         (self.number(FILE_BYTES).map_or(512 << 20, i64::unsigned_abs) / 4 * 3).max(1)
     }
 
-    /// Returns the nearest limit of expiry. One that cannot be read keeps everything: it may have
-    /// come with a registered table, and have been meant to keep more than the next one.
+    /// Returns the nearest value of a limit of expiry, such as the maximum age of snapshots. An
+    /// unreadable value, which a registered table may bring, keeps everything. The value of the
+    /// database or catalog is not used instead, because the unreadable one may have been meant to
+    /// keep more.
     fn limit(&self, name: &str, least: i64) -> Option<i64> {
         self.find(name, |value| {
             Some(value.parse().ok().filter(|number| *number >= least).unwrap_or(FOREVER))
@@ -223,7 +229,8 @@ pub fn switch(store: &dyn ReadStore, key: (u64, u64), properties: &Properties) -
         return Some(false);
     }
 
-    // Earlier releases let anybody store `on`. So it counts only with the row of `set_switch`.
+    // Earlier releases let anybody store `on` in the properties. So `on` counts only if
+    // `set_switch` has also written a row, which shows that the user's privileges were checked.
     let is_on = flag(properties.get(SWITCH)?)?;
     let is_set = || SWITCHES.get(store, &key).is_some_and(|row| row.own == Some(true));
     (!is_on || is_set()).then_some(is_on)
@@ -284,7 +291,8 @@ pub fn check_database(
     warehouse: &Warehouse,
     set: &Properties,
 ) -> Result<(), Refusal> {
-    // Its switch also reaches the databases in it, even those of later times.
+    // The switch of a database also applies to its nested databases, even to those that are created
+    // later. So the caller needs the privilege on all tables of the catalog.
     let tables = Securable::object(warehouse.id, ALL, Kind::Table, ALL);
     set.iter()
         .try_for_each(|(name, value)| check_inner(access, warehouse, tables, (name, value)))?;
@@ -325,15 +333,17 @@ pub fn check_commit(
     })
 }
 
-/// Returns whether a document comes from elsewhere. It switches nothing on.
+/// Returns whether a commit registers a metadata file that was written elsewhere. The properties in
+/// such a file cannot switch maintenance on.
 pub fn is_registered(summary: &Summary) -> bool {
     summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
 }
 
-/// Checks a property of a database, table or view. A catalog keeps such a property in any case.
+/// Checks a property of a database, table or view. The properties of a catalog do not get this
+/// check.
 ///
 /// # Errors
-/// Fails if it looks like a setting and is not followed.
+/// Fails if the property is a doubt: it looks like a setting, but cannot be followed.
 pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
     match Doubt::of(name, value, false) {
         Some(doubt) => Err(Refusal::new(Reason::Argument, doubt.warning(name))),

@@ -27,8 +27,9 @@ pub fn of(step: &MergeStep, swap: Option<Swap>) -> Vec<PublicationEdit> {
         }
     };
 
-    // If the object takes the name of another one, the rules judge that as one change of the name's
-    // table. Otherwise a replacement would get around them.
+    // If the object takes the name of another one, `Compare` lets the commit rules judge the old
+    // and the new object as two states of one table. Otherwise a user could get around the rules by
+    // dropping a table and creating another one with its name.
     let predecessor = match step.item() {
         Some(item) if step.at.pass == RestorePass::Arrivals => {
             item.predecessor.as_ref().map(|placed| Box::new(placed.object.clone()))

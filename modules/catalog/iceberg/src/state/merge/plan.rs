@@ -6,9 +6,10 @@
 //! the plan of a small merge again, and compares the digests.
 //!
 //! The changed ids are visited in *passes* ([`RestorePass`]), in the order in which the changes
-//! must run: databases are created, objects change in place or leave their names, objects arrive at
-//! their new names, and databases are dropped. A *step* is the work for one id in one pass. A large
-//! merge gets its plan in *parts*, each of which begins at a [`Cursor`].
+//! must run. After a *survey*, which changes nothing, databases are created, objects change in
+//! place or leave their names, objects arrive at their new names, and databases are dropped. A
+//! *step* is the work for one id in one pass. A large merge gets its plan in *parts*, each of which
+//! begins at a [`Cursor`].
 //!
 //! A table is *erased* if `ERASE TABLE` has removed it from all earlier states. A `Review` is the
 //! condition of `IF VERSION`. A `Placed` is a record with the *levels* (the nested names) of its
@@ -73,7 +74,7 @@ struct MergeSides<'a> {
 impl MergePlan {
     /// Returns all changes, unless they are too many for one call.
     pub fn whole(store: &dyn ReadStore, branch: &Branch, review: Option<Review>) -> Option<Self> {
-        // Skip the first pass, the survey, which makes no changes.
+        // Skip the first pass, `Survey`, in which a large merge only counts and checks its objects.
         let plan = Self::part(store, branch, review, Cursor::default().next_pass(), usize::MAX);
         (plan.next.pass == RestorePass::End).then_some(plan)
     }
@@ -131,7 +132,8 @@ impl MergePlan {
 
     /// Removes the steps that the caller may not see. Returns whether there were any.
     ///
-    /// The caller may become the owner of a new table, and so must be one of its readers.
+    /// For a table that is new on the branch, seeing it is not enough: the caller needs `SELECT`,
+    /// because the merge may make the caller the table's owner.
     pub fn hide(&mut self, context: &Context, store: &dyn ReadStore, branch: &Branch) -> bool {
         let fork = Branched::new(store, branch).for_caller(context);
         let (in_lake, on_branch) = (access_of(context, store), access_of(context, &fork));
@@ -200,8 +202,8 @@ impl MergeStep {
         self.item().filter(|item| item.is_written && self.at.pass == pass(item))
     }
 
-    /// Returns whether no later step has the same subject. A replaced object counts as its
-    /// successor.
+    /// Returns whether this is the last step for its database, table or view. A dropped object that
+    /// a new one replaces has no last step: its drop counts as a step of the successor.
     pub fn is_last(&self) -> bool {
         self.item().is_none_or(|item| {
             item.successor.is_none() && (self.at.pass != RestorePass::InPlace || !item.arrives)

@@ -4,8 +4,7 @@
 //! `write.data.path` name. It keeps earlier ones too, because files may still lie there.
 //! `state/owners.rs` stores these records and their index.
 //!
-//! The *keys* of a table are the credentials that engines get for its files. A `Tail` is the last
-//! part of a stored key, as plain bytes.
+//! A `Tail` is the last part of a stored key, as plain bytes.
 
 use quorate_guest::{codec, versioned};
 
@@ -64,8 +63,8 @@ pub struct Folder {
     pub url: String,
     /// The use of the folder.
     pub role: Role,
-    /// True if the catalog has checked that the owner may have it. Only such a path is opened by
-    /// the keys of a table.
+    /// True if the catalog has checked that the owner may have this folder. The credentials of a
+    /// table give access to a path only if the path is checked.
     pub is_checked: bool,
     /// The time at which a client chose the folder for a table or view. `None` if the catalog made
     /// it up, or if it came with the table's files.
@@ -89,8 +88,8 @@ pub enum Role {
 }
 codec!(enum Role { 0 = Location, 1 = Earlier, 2 = Data, 3 = Metadata, 4 = EarlierPath });
 
-/// A part of the index. A search in one part passes over none of the rows of the others. Never
-/// change or reuse a number.
+/// A section of the index of folders. Each kind of folder has its own section, so that a search for
+/// one kind reads no rows of the other kinds. Never change or reuse a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     /// The present and earlier folders of databases.

@@ -87,8 +87,10 @@ impl ReadStore for Past<'_> {
         keys.iter().map(|key| self.get(key)).collect()
     }
 
-    /// Returns a page of the present in which the changed keys have their earlier values. It ends
-    /// after `max_rows` of those, so it may be empty or have up to twice as many rows.
+    /// Returns a page of the present in which the changed keys have their earlier values. The page
+    /// ends after `max_rows` changed keys. Keys that were created since the moment are removed, and
+    /// keys that were deleted since are added, so the page may be empty or have up to twice
+    /// `max_rows` rows.
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
         let Page { pairs, mut next } = self.present.scan(low, high, reverse, max_rows);
         if !is_recorded(low) {

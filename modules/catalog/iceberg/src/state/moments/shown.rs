@@ -31,8 +31,9 @@ use crate::state::records::branches;
 
 /// The text between the catalog and the position in the prefix of a moment.
 const AT: &str = "-at-";
-/// The folder in that of a table which moments show as its location. It is not hidden, so that a
-/// clean removes the files of refused writes.
+/// The subfolder of a table's location that moments show in the place of that location. An engine
+/// that tries to write to a moment leaves files there before its commit is refused. The name is not
+/// that of a hidden folder, so a cleanup removes those files.
 const FENCE: &str = "quorate-moment";
 
 /// The store with which clients read a moment. It has only one catalog.
@@ -124,7 +125,8 @@ impl<'a> Shown<'a> {
         (today.namespace != database).then(|| today.securable(self.warehouse.id))
     }
 
-    /// Returns the grant on a table or view, which has moved with it.
+    /// Returns today's grant for a key of `GRANTS`. If a table or view has moved to another
+    /// database since the moment, its grants have moved with it, and are looked up there.
     fn grant(&self, key: &[u8]) -> Option<Vec<u8>> {
         let (on, grantee) = <(Securable, u64)>::decode_key(&mut &key[1..]).ok()?;
         let is_on_one_object = ![0, ALL].contains(&on.object);
@@ -134,7 +136,8 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns false for the name or record of a table or view that has moved to a database where
-    /// the caller may not read it. Privileges on all tables of the earlier one must not open it.
+    /// the caller may not read it. A privilege on all tables of the database in which the object
+    /// was at the moment must not give access to the object.
     fn may_read(&self, key: &[u8], value: &[u8]) -> bool {
         let access = access_of(self.context, self.past.present);
         let today = match key.split_first() {
@@ -153,9 +156,11 @@ impl<'a> Shown<'a> {
     }
 }
 
-/// Changes a table of a moment so that engines delete no file. They remove orphans without
-/// a commit, and all later files are orphans to them. Spark obeys the property, and Trino lists the
-/// location. An unchanged table needs this too: it may change while an engine has it in its cache.
+/// Changes a table of a moment so that engines delete no file. An engine removes orphans without a
+/// commit, so the catalog cannot refuse that, and all files written after the moment look like
+/// orphans. Spark is stopped by `gc.enabled = false`. Trino lists the table's location, so the
+/// table shows a subfolder without its files as the location. A table that has not changed since
+/// the moment needs this too, because it may change while an engine has it in its cache.
 pub(crate) fn fence(table: &mut Table<'_>) {
     // `PATHS` are properties such as `write.data.path`, and `GC` is `gc.enabled`.
     table.location = fence_folder(&table.location);
@@ -173,7 +178,8 @@ pub(crate) fn fence_folder(location: &str) -> String {
 pub(crate) fn check_unfenced(warehouse: &Warehouse, url: &str) -> Result<(), Refusal> {
     check_outside(&warehouse.location, url)?;
     let below = url.strip_prefix(&warehouse.location).unwrap_or_default();
-    // The first folder is in no table, and a database may have this name.
+    // The check skips the folder directly in the warehouse. That folder lies in no table's
+    // location, so it cannot be a fence, and a database may have this name.
     if below.split('/').skip(2).all(|name| name != FENCE) {
         return Ok(());
     }

@@ -12,7 +12,9 @@
 //! An *undo row* has the value before a change. The *journal* of a warehouse says which moments it
 //! keeps, and its `floor` is the oldest one in the retention. `ERASED` has the LSN before which
 //! `ERASE TABLE` has removed a table from all moments. `HELD` has the last record of a dropped or
-//! replaced table. A *hold* here is a snapshot that a document keeps only for moments.
+//! replaced table. A *hold* here is a snapshot that a document keeps only for moments. A tag among
+//! the refs is an Iceberg tag of one table. Any other tag is a *catalog tag*, which names and keeps
+//! a moment.
 
 use quorate_guest::{Codec, Key, ReadStore, WriteStore};
 
@@ -33,12 +35,13 @@ const REFS: u8 = 1;
 const PROPERTIES: u8 = 2;
 /// Every this many commits, even a commit that removes nothing looks for holds that can end.
 const HOLD_COMMITS: u64 = 64;
-/// The number of tags since its creation in which a dropped object is sought. The first one has it,
-/// unless it was dropped then and recovered later.
+/// The number of catalog tags in which [`held_until`] looks for a dropped object, from the object's
+/// creation on. The first such tag has the object, unless the object was dropped at that time and
+/// recovered later.
 const TRIED_TAGS_MAX: usize = 8;
 /// The value of [`Earlier::allowed_by`] in a catalog without history. No journal has this version.
 pub(crate) const NO_JOURNAL: u64 = 0;
-/// The number of moved and removed branches and tags that a command lists in such a catalog.
+/// The most moved or removed refs that a command lists in a catalog without history.
 pub(crate) const REFS_TOLD_MAX: usize = 256;
 
 /// Returns the key under which a part of a table's document has its undo rows.
@@ -144,8 +147,9 @@ pub fn keep<'a>(
     Ok(Some(Box::new(Earlier { allowed_by, ..Earlier::of(old, new) })))
 }
 
-/// Returns the branches and tags other than `main` that leave their snapshots, if there are any.
-/// The ages of those snapshots begin then.
+/// For a catalog that keeps no moments, returns the earlier values of the table's branches and
+/// tags, other than `main`, that a commit moves or removes. `apply` needs them because the age of a
+/// snapshot counts from the time at which it stopped being the newest of a branch or tag.
 fn left_refs(old: &Table<'_>, new: &Table<'_>) -> Option<Box<Earlier>> {
     let head = |table: &Table<'_>, name: &str| table.refs.get(name).map(|one| one.snapshot_id);
     let leaves = |name: &str| name != "main" && head(old, name) != head(new, name);

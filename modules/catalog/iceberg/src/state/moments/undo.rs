@@ -21,8 +21,9 @@ use crate::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
 use crate::state::model::{Namespace, Object};
 use crate::state::publication::layer;
 
-/// The number of undo rows of an object among which its nearest record is sought. Only a recovery
-/// leaves a row without one.
+/// The number of undo rows that [`of_line`] reads to find one that has a record of the object. A
+/// row has no record if the object did not exist before the change, which after its creation
+/// happens only when a dropped object is recovered.
 const NEIGHBOURS_MAX: u32 = 8;
 
 /// Returns whether the changes of a key are recorded.
@@ -68,8 +69,9 @@ pub(super) fn near(
         false => store.scan(&after, &prefix_end(&all), false, rows),
     };
     let rows = page.pairs.iter().filter_map(|(key, value)| Some((split(key)?.1, decoded(value))));
-    // The row of a layer comes after all others, also for a moment that has its change.
-    // A layer has the rows of an atomic publish. Its undo rows have a stand-in for their LSN.
+    // An atomic publish writes its undo rows before its LSN is known, so their keys have a stand-in
+    // that is higher than any real LSN. The scan therefore finds such a row even for a moment after
+    // the publish. `position` gives the real LSN, and the filter then drops that row.
     let rows = rows.map(|(at, undo)| (layer::position(store, at), undo));
     rows.filter(|(at, _)| reverse || *at > lsn).collect()
 }
@@ -170,14 +172,16 @@ impl<'a> Recorder<'a> {
         let warehouse = match changed[0] {
             tag::NAMESPACES => decoded::<Namespace>(value).warehouse,
             tag::NAMESPACE_NAMES => id,
-            // No moment reaches a definition before its object.
+            // A new definition needs no undo row: earlier moments lack the object, and so never
+            // look up its definition.
             tag::DEFINITIONS if old.is_none() => return None,
             tag::DEFINITIONS => OWNERS.get(self.store, &id)?.warehouse,
             _ => self.place(object.as_ref().map_or(id, |object| object.namespace))?.0,
         };
 
         let existed = old.is_some();
-        // A recovered object serves its earlier moments itself again.
+        // If a dropped object is recovered, its earlier moments can be read from its live document
+        // again, so the copy of its record in `HELD` can go.
         if !existed && let Some(object) = &object {
             HELD.delete(self.store, &(id, Held::line(object)));
         }

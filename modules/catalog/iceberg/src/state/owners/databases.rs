@@ -29,9 +29,9 @@ const PARENT_BYTES_MAX: usize = 500;
 pub fn folder(store: &dyn ReadStore, warehouse: &Warehouse, namespace: &Namespace) -> String {
     let owned = |store: &dyn ReadStore| Some(OWNERS.get(store, &namespace.id)?.location().into());
 
-    // A read cannot store a step of the migration, so it takes the step on a draft. While the index
-    // is incomplete, the property counts first.
-    // The migration fills the index of owners after an upgrade. A draft discards its writes.
+    // After an upgrade, a migration fills the index of owners in steps. A read cannot store a step,
+    // so it runs the next step on a draft, which discards the writes. If the index is still
+    // incomplete after that step, the database's `location` property is preferred to the index.
     let mut draft = Draft::new(store);
     let found = match migration::advance(&mut draft) {
         true => owned(&draft),

@@ -24,7 +24,8 @@ use crate::format::folders::{self, is_in};
 use crate::state::keys::{FOLDER_OWNERS, OWNERS, WAREHOUSES};
 use crate::state::model::Object;
 
-/// The number of searches in the index of folders for one table. One serves a tree of folders.
+/// The most searches in the index of folders that one [`PathOwners`] makes. One search often
+/// answers for a folder and all folders in it.
 const SEARCHES_MAX: usize = 256;
 const PARTS: [Part; 2] = [Part::Locations, Part::Paths];
 
@@ -33,7 +34,7 @@ const PARTS: [Part; 2] = [Part::Locations, Part::Paths];
 pub enum PathOwner {
     /// A present or earlier location, or a path that the table has for itself.
     Exclusive,
-    /// Such a folder of main, for a table on a branch.
+    /// The table is on a branch, and the folder is `Exclusive` for the same table in main.
     Inherited,
     /// A folder that only this table names, but that the catalog has not reserved for the table.
     Claimed,
@@ -285,14 +286,15 @@ impl<'a> PathOwners<'a> {
         let mut others =
             PARTS.into_iter().flat_map(|part| super::around(self.store, part, url, floor));
         others.any(|(folder, id)| {
-            // Any table can name an unchecked path.
+            // An unchecked path reserves nothing, because any table can name any folder as a path.
             let mut all = self.other(id).into_iter().flat_map(|other| other.folders);
             all.any(|one| one.url == folder && (!one.is_path() || one.is_checked))
         })
     }
 
-    /// Returns whether another table has any folder around a URL. A path around a whole database
-    /// counts only if the table's `folder` is as wide.
+    /// Returns whether another table has any folder around a URL. `folder` is this table's folder
+    /// around the URL. The search stops below the folder of the database around `folder`, so it
+    /// ignores another table's path that covers that whole database.
     fn is_used_by_others(&self, url: &str, folder: &str) -> bool {
         let floor = databases::around(self.store, folder).map_or("", |(database, _)| database);
         outwards(folders::parent(url)).take_while(|outer| outer.len() > floor.len()).any(|outer| {

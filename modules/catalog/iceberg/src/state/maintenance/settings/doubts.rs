@@ -23,8 +23,9 @@ use crate::format::metadata::properties::{CHECK_APPENDS, GC, MERGE_APPENDS, chec
 use crate::shared::duration;
 use crate::state::model::Properties;
 
-/// The number of names in one place that are compared with those of settings. Commits of other
-/// users and jobs for a whole catalog do that, and must not run out of fuel.
+/// The number of property names of one catalog, database or table that are compared with the names
+/// of settings. The commits of other users, and jobs for a whole catalog, make this comparison too.
+/// Without a limit, one user's many properties could make those run out of fuel.
 const EXAMINED_MAX: usize = 64;
 
 /// The things that maintenance leaves alone because of a doubt.
@@ -52,7 +53,8 @@ fn is_about_deletion(name: &str) -> bool {
     name == GC || ["maintenance.", "history."].iter().any(|start| name.starts_with(start))
 }
 
-/// Returns whether a value could be an age, a number or a refusal.
+/// Returns whether a value could be meant to limit deletions: it has a digit, as `7d` does, or is a
+/// word such as `off` or `never`.
 fn could_limit(value: &str) -> bool {
     let words = ["off", "false", "no", "none", "never", "disabled", "forever"];
     value.contains(|c: char| c.is_ascii_digit())
@@ -139,8 +141,9 @@ impl Doubt {
     }
 }
 
-/// Returns the doubts of a place that spare something, with the names of their properties. A right
-/// setting beside one does not end it, because it may be the value that was to be replaced.
+/// Returns the doubts of a place that spare something, with the names of their properties. A
+/// misspelt name stays a doubt even if the place also has the correctly spelt setting, because the
+/// user may have meant to replace that setting's value.
 pub(super) fn all(own: &Properties, is_catalog: bool) -> impl Iterator<Item = (&str, Doubt)> {
     // Only names that begin like `maintenance`, `history` or `gc.` are examined.
     let alike = own.iter().filter(|(name, value)| {
@@ -150,7 +153,8 @@ pub(super) fn all(own: &Properties, is_catalog: bool) -> impl Iterator<Item = (&
 
     alike.take(EXAMINED_MAX + 1).enumerate().filter_map(move |(count, (name, value))| {
         let doubt = match count {
-            // The rest may have any setting. This one spares the most.
+            // The names that are not examined could resemble any setting. So assume the doubt that
+            // spares the most, which is one about `maintenance.longest-pause`.
             EXAMINED_MAX => Doubt {
                 spared: Spared::Everything,
                 setting: Some(LONGEST_PAUSE),
@@ -169,7 +173,9 @@ pub(super) fn switches_off(own: &Properties, is_catalog: bool) -> bool {
 
 /// Returns what the doubts of a place spare there and below it, whatever nearer settings say.
 pub(super) fn spared(own: &Properties, is_catalog: bool) -> Spared {
-    // A limit of expiry that cannot be read keeps everything by itself, unless a nearer one counts.
+    // Two kinds of doubts are left out, because a nearer setting may override them.
+    // `Settings::limit` handles a limit of expiry with the right name and an unreadable value, and
+    // `switches_off` handles a doubt about the switch.
     let others = all(own, is_catalog).filter(|(name, doubt)| {
         let is_limit =
             doubt.is_about(name) && [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE].contains(name);
