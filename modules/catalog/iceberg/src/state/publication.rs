@@ -5,7 +5,7 @@
 //! 2. Each step tries a [`PublicationBatch`] of changes, with privileges and rules. The rows that
 //!    they would write go into the [`layer`], which only later steps read.
 //! 3. One command makes the layer visible to all readers.
-//! 4. The batches are *settled*: they run on the state itself, as of the position of that command.
+//! 4. The batches are *settled*: they run on the state itself, as of the LSN of that command.
 //!    Readers notice nothing, because the layer has the result. Then lock and layer go.
 //!
 //! | tag | key | value |
@@ -16,8 +16,9 @@
 //! | 143 | number, key of a row | its value in the layer, or none if it is deleted |
 //! | 145 | number | [`PublicationLease`] |
 //!
-//! A *layer* is a set of changed rows that is stored apart from the state. A *position* is an LSN.
-//! A *document* is a metadata file, and a `Swap` points a table to a new one.
+//! A *layer* is a set of changed rows that is stored apart from the state. A *tag* in the table
+//! above is the first byte of a key. The *levels* of a database are the names of its parents and
+//! its own. A *document* is a metadata file, and a `Swap` points a table to a new one.
 
 use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 
@@ -41,15 +42,17 @@ pub const PUBLICATIONS: Table<u64, Publication> = Table::new(tag::PUBLICATIONS);
 /// The batches that are not settled, by the number of their publication and their index.
 pub const BATCHES: Table<(u64, u64), PublicationBatch> = Table::new(tag::BATCHES);
 
-/// The part of a catalog that only a publication changes. A catalog has at most one.
+/// The lock of a publication, which keeps other writers from the objects that the publication
+/// changes. A catalog has at most one lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lock {
     /// The number of the publication.
     pub number: u64,
     pub warehouse: u64,
-    /// The levels of the database around all changes; none for the whole catalog.
+    /// The levels of the database that contains all changes, such as `["shop"]` for `RESTORE
+    /// DATABASE shop`. The list is empty if the changes may be anywhere in the catalog.
     pub levels: Vec<String>,
-    /// The position from which readers see the layer.
+    /// The LSN and time of step 3, from which readers see the layer. `None` before that step.
     pub visible: Option<Stamp>,
 }
 versioned!(struct Lock { 1 = { number, warehouse, levels, visible } });
@@ -60,7 +63,9 @@ pub struct Publication {
     /// The number, name and roles of the user who makes the changes.
     pub user: (u64, String, Vec<u64>),
     pub began_us: u64,
-    /// The tag that keeps what the changes need. It goes with the lock.
+    /// The name of a catalog tag, as `CREATE TAG` makes one, such as `running_restore_7`. The tag
+    /// keeps the point in time that the publication reads, so that its snapshots and files are not
+    /// deleted meanwhile. The tag is dropped when the lock ends.
     pub tag: String,
     /// The number of batches that were tried, and of those that are settled.
     pub tried: u64,
@@ -80,7 +85,8 @@ versioned!(struct Publication {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicationBatch {
     pub edits: Vec<PublicationEdit>,
-    /// The first of the ids that the step has reserved for them.
+    /// The first of the ids that the step has reserved for the edits. Settling starts at this id,
+    /// and so assigns the same ids that the layer has.
     pub first_id: u64,
     pub warnings: Vec<Warning>,
 }
@@ -105,7 +111,9 @@ pub struct PublicationEdit {
 }
 codec!(struct PublicationEdit { heading, portable });
 
-/// A change that does not depend on the ids and versions which those before it assign.
+/// A change that can be written down before the earlier changes have run. For example, `Enter`
+/// names its database by levels, because an earlier change may create that database, whose id is
+/// not known until then.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PortableChange {
     /// Runs a command as it is.
@@ -118,10 +126,12 @@ pub enum PortableChange {
     Enter { levels: Vec<String>, action: Action },
     /// Commits a document with the content of a branch, to the version that the swap names.
     Merge(Box<MergedDocument>),
-    /// Lets the rules compare this record from before the merge with the object that has its name
-    /// now.
+    /// Changes nothing. If a merge has put another table or view under an old name, commit rules
+    /// compare the new object with this record of the old one.
     Compare(Box<Object>),
-    /// Gives the rules the findings on the rows of the table that moves next.
+    /// Changes nothing. The next edit renames a table into a database with other row checks, such
+    /// as `rule.rows`. A command cannot read manifests, so this edit gives the commit rules the
+    /// results of those checks for the table's existing rows.
     Inspected(Box<Findings>),
 }
 codec!(enum PortableChange {

@@ -4,10 +4,11 @@
 //! user. The frontend has credentials for the whole warehouse, so this check keeps the user to one
 //! table.
 //!
-//! A writer can name any file in a manifest, so only folders count. They are those that the
-//! [keys](super::delegation) of the table open. But a catalog without keys lets a table take a
-//! folder with files of others, such as that of its dropped namesake. Such a folder is open only to
-//! the readers of all tables.
+//! A writer can name any file in a manifest, so a manifest does not prove that a file belongs to
+//! the table. Instead, the file must be in a folder that the table's [keys](super::delegation)
+//! would open. But a catalog that vends no keys lets a table take a folder with files of other
+//! tables: a new `orders` may get the folder of a dropped `orders`. Only users who may read all
+//! tables can read files in such a folder.
 //!
 //! A *folder* is a directory or a prefix. A table has *locations*, and may have *paths*, which
 //! properties such as `write.data.path` name. *Keys* are vended credentials, and a *moment* is a
@@ -26,11 +27,13 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 
 /// The endings of the files that have rows or lead to rows. The creator of a catalog can put a
-/// table around any folder that a frontend reaches, and must not get the keys or backups there.
+/// table around any folder that a frontend reaches, and must not be able to read other files there,
+/// such as secrets or backups.
 const ENDINGS: [&str; 4] = [".parquet", ".parq", ".avro", ".puffin"];
 
-/// Checks that a caller with `SELECT` on a table may read a file, whose URL is in normal form. The
-/// table may be that of a moment, but `access` has the present state.
+/// Checks that a caller with `SELECT` on a table may read a file, whose URL is in the normal form
+/// of `folders::normal`, such as `file:///x`. `table` may be the table's record at a moment, but
+/// `access` has the present state.
 pub(crate) fn check(
     access: &Access<'_>,
     warehouse: &Warehouse,
@@ -57,8 +60,8 @@ pub(crate) fn check(
     around.extend(owners::around(store, Part::Paths, file, floor));
     let others = around.iter().filter(|(_, id)| *id != table.id);
     let mut others = others.filter_map(|(_, id)| owners::find(store, *id));
-    // Only these two classes are folders that the table has for itself, here or in the main
-    // catalog.
+    // Only `Exclusive` and `Inherited` mean that the table has the folder for itself, here or in
+    // the main catalog.
     let is_opened_by_keys = match path_owners.of_folder(folders::parent(file)) {
         PathOwner::Exclusive | PathOwner::Inherited => true,
         PathOwner::Claimed

@@ -55,7 +55,8 @@ pub enum Removal {
         history: u64,
         /// The ids of the snapshots.
         ids: Vec<i64>,
-        /// The number that the next snapshot of the history had when these expired.
+        /// The sequence number that the history's next snapshot had when these snapshots expired. A
+        /// snapshot that was added again since has this number or a higher one, and so stays.
         end: u64,
     },
     /// Drops what is in dropped warehouses and namespaces.
@@ -103,8 +104,8 @@ impl Removal {
         Self::UnheldHistory { id: object.id, history: object.history.0 }
     }
 
-    /// Returns the key of the job. It must differ from those of the internal catalog, which have
-    /// 16 bytes.
+    /// Returns the key of the job. The key must not have 16 bytes, because the jobs of the internal
+    /// catalog have keys of that length.
     pub(super) fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();
         match self {

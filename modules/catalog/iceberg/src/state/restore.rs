@@ -5,7 +5,8 @@
 //!    cannot write them all, they wait as drafts in the rows of [`model`], and a tag holds the
 //!    moment.
 //! 3. The last command makes the plan again, and runs it as the commands that a client would send
-//!    one by one. So privileges, commit rules, events and undo rows are theirs.
+//!    one by one. So these commands check privileges and commit rules, and write events and undo
+//!    rows.
 //!
 //! [`ending`] removes the drafts and tags of a restore. One that does not fit into a command is
 //! [`large`]: a publication of the same [`edits`].

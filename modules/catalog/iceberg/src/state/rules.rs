@@ -3,8 +3,9 @@
 //! A *case* is the change as a rule sees it, with a *side* before and a side after it. A *switch*
 //! is a property such as `rule.no-drop = on`. A *guard* is a rule that forbids drops.
 //!
-//! A rule judges a change when it is applied, so no client can get round it. `once` says when the
-//! verdict of the evaluation still holds there. There are two kinds of rules:
+//! A rule judges a change when its command is applied, so no client can get round the rule. The
+//! command was already judged when the request was evaluated, and the module `once` says when
+//! `apply` may reuse that verdict. There are two kinds of rules:
 //!
 //! - A built-in rule is switched on by a property of a table, a namespace or a warehouse. The
 //!   nearest one counts, so that a weaker value in a table makes an exception, which needs `ALTER`
@@ -238,7 +239,8 @@ impl<'a> FullCase<'a> {
         }
     }
 
-    /// Returns the side whose name the change has.
+    /// Returns the side that gives the object its name in messages: the side after the change, or
+    /// the side before a drop or an erasure.
     pub fn named(&self) -> Side<'a> {
         self.after.or(self.before).expect("a case has a side")
     }

@@ -153,7 +153,7 @@ impl Dated for Counts {
     }
 }
 
-/// A document of unknown age is written again, because a clean may have deleted it.
+/// A restore writes a metadata file of unknown age again, because a clean may have deleted it.
 impl Dated for Stored {
     fn redate(&mut self, to: Redating) {
         to.forget(&mut self.time_us);
@@ -179,7 +179,7 @@ impl Dated for Branch {
     }
 }
 
-/// The hold keeps its length.
+/// The end of a backup's hold moves back as far as its beginning, so the hold keeps its length.
 impl Dated for BackupHold {
     fn redate(&mut self, to: Redating) {
         let before_us = self.time_us;
@@ -188,7 +188,7 @@ impl Dated for BackupHold {
     }
 }
 
-/// A pass of unknown age is made again.
+/// A clean repeats a pass over the catalog if the time of its last pass is in the future.
 impl Dated for Rounds {
     fn redate(&mut self, to: Redating) {
         for pass in [&mut self.visit, &mut self.search] {
@@ -197,7 +197,8 @@ impl Dated for Rounds {
     }
 }
 
-/// Waiting work is due at once. It only does what its ages allow.
+/// A task that was due in the future becomes due at once. That is safe, because the task still
+/// removes only the snapshots and files that are old enough.
 impl Dated for Task {
     fn redate(&mut self, to: Redating) {
         let due = [&mut self.due_us, &mut self.rest_us].into_iter().chain(&mut self.again_us);

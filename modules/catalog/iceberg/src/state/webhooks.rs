@@ -22,7 +22,8 @@ pub const WEBHOOKS: Table<String, Webhook> = Table::new(tag::WEBHOOKS);
 /// The content of `CREATE WEBHOOK`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Subscription {
-    /// The title of a section in the operator's file.
+    /// The name of the receiver, which is the title of a section in the file in which the operator
+    /// lists the receivers.
     pub receiver: String,
     /// The number of the user whose privileges limit the events.
     pub owner: u64,

@@ -23,8 +23,8 @@ use crate::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay};
 
 /// The rows by the number of the publication and their key. `None` hides a row of the state.
 pub const LAYERS: Layers = Table::new(tag::LAYERS);
-/// The undo rows in a layer have this LSN plus the number of the publication, because they are
-/// written before its position is known.
+/// The undo rows in a layer have this LSN plus the number of the publication, as a placeholder,
+/// because they are written before the LSN of the publish is known.
 pub const PENDING_LSN: u64 = 1 << 62;
 /// An estimate of the fuel for a read or write, and for each of its bytes.
 pub const CALL_WORK: usize = 20_000;
@@ -44,7 +44,8 @@ pub fn read<T>(store: &dyn ReadStore, read: impl FnOnce(&dyn ReadStore) -> T) ->
     read(if layered.numbers.is_empty() { store } else { &layered })
 }
 
-/// Returns the position of the change that an undo row with this LSN records.
+/// Returns the real LSN of the change that an undo row records. An undo row in a layer has a
+/// placeholder (see [`PENDING_LSN`]), which stands for the LSN of the publish once that is known.
 pub fn position(store: &dyn ReadStore, lsn: u64) -> u64 {
     let lock = lsn.checked_sub(PENDING_LSN).and_then(|number| Lock::of(store, number));
     lock.and_then(|lock| lock.visible).map_or(lsn, |at| at.lsn)

@@ -13,7 +13,8 @@ use quorate_guest::{ReadStore, Table, codec, versioned};
 use crate::shared::keys::tag;
 use crate::state::records::footprints::CommandId;
 
-/// The leases by the number of their publication, for as long as that is known.
+/// The leases by the number of their publication. A lease is deleted together with the record of
+/// its publication, which outlasts the lock.
 pub const LEASES: Table<u64, PublicationLease> = Table::new(tag::LOCK_LEASES);
 
 /// The first length of a lease. It outlasts a failover.

@@ -40,7 +40,8 @@ pub struct Branch {
     pub id: u64,
     /// The number of this incarnation, and of its layer.
     pub number: u64,
-    /// The number of the incarnation that the last merge has ended.
+    /// The number of the incarnation that the last merge has ended. With it, the branch recognizes
+    /// a client that repeats a commit from before that merge.
     pub previous: Option<u64>,
     pub warehouse: u64,
     pub name: String,
@@ -56,7 +57,9 @@ pub struct Branch {
     pub created: Stamp,
     /// The beginning of this incarnation.
     pub began: Stamp,
-    /// The value that `maintenance.min-file-age` had then, in microseconds.
+    /// The value of `maintenance.min-file-age` when this incarnation began, in microseconds. It is
+    /// stored so that a later, lower value does not shorten the time for which the branch keeps the
+    /// files of earlier incarnations.
     pub file_age_us: u64,
     /// The time of the last command for the branch.
     pub used_us: u64,
@@ -96,7 +99,8 @@ pub fn split(name: &str) -> Option<(&str, &str)> {
 /// Returns the branch that `catalog@branch` or a [`prefix`] names.
 pub fn named(store: &dyn ReadStore, name: &str) -> Option<Branch> {
     let (catalog, branch) = split(name)?;
-    // Both undo the replacement of characters that a name has in a URL or a SQL session.
+    // Clients change some characters of a name: a `+` becomes a blank in a URL's query, and a dot
+    // becomes a comma in a SQL session. Both functions restore the branch's own name.
     let branch = if name.contains('@') { meant(branch) } else { unescaped(branch) };
     let found = find(store, keys::warehouse_id(store, catalog)?, &branch)?;
 

@@ -8,7 +8,7 @@
 //! [`errors::CONFLICT`](quorate_guest::errors::CONFLICT). The host then evaluates the request
 //! again, which finds the reason or the new state. So a command needs no `IF EXISTS`.
 //!
-//! Never change or reuse a tag. The golden tests fix the bytes.
+//! Never change or reuse the number that `codec!` gives a variant. The golden tests fix the bytes.
 //!
 //! The *key* of a request is two digests: of its `Idempotency-Key` and of the request. A *history*
 //! is the list of a table's snapshots in the state. The *keys* of the storage are credentials.
@@ -220,7 +220,8 @@ pub enum Action {
     },
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
     Refuse(Refusal),
-    /// Counts an append that another commit has come before, and answers with its refusal.
+    /// Counts a conflict: an append was refused because another commit changed the table first. The
+    /// client gets that refusal as its answer.
     CountConflict {
         /// The id of the table.
         table: u64,
@@ -287,7 +288,7 @@ impl Action {
         }
     }
 
-    /// Returns the requests that the change serves besides its own.
+    /// Returns the other requests whose appends were combined into this commit.
     pub fn further(&self) -> &[Further] {
         self.only_swap().map_or(&[], Swap::further)
     }

@@ -5,7 +5,8 @@
 //! |---|---|---|
 //! | 146 | LSN, number of the command, id of the object | [`Footprint`] |
 //!
-//! A footprint ends with the undo row that its object has at that LSN.
+//! A footprint is deleted together with the undo row that its object has at that LSN. One log
+//! *entry* has one LSN, and can contain many commands.
 //!
 //! An *undo* is a restore that takes back one merge or restore. An *undo row* has an object's value
 //! from before a change. A *fingerprint* is a digest of what a restore would set back. A
@@ -33,8 +34,9 @@ versioned!(struct Footprint { 1 = { after } });
 pub struct CommandId {
     /// The LSN at which its changes became visible.
     pub lsn: u64,
-    /// A large one has the number of its publication, which is an earlier LSN. The small ones of an
-    /// entry count up from the LSN of that entry, so no two have the same number.
+    /// Tells apart the merges and restores of one log entry. A large merge or restore has the
+    /// number of its publication, which is an earlier LSN. Those that fit into one command count up
+    /// from the LSN of the entry, so no two in an entry have the same number.
     pub number: u64,
 }
 codec!(struct CommandId { lsn, number });
@@ -55,7 +57,8 @@ impl CommandId {
         Some(Self { lsn, number })
     }
 
-    /// Returns false for a command of release 0.5.0 or earlier, and for one that is forgotten.
+    /// Returns false for a command of release 0.5.0 or earlier, and for a command whose footprints
+    /// have been deleted.
     pub(crate) fn has_footprints(self, store: &dyn ReadStore) -> bool {
         let low = FOOTPRINTS.prefix(&(self.lsn, self.number));
         !store.scan(&low, &prefix_end(&low), false, 1).pairs.is_empty()
@@ -67,7 +70,8 @@ impl CommandId {
     }
 }
 
-/// The clauses that make a restore an undo.
+/// The limit that makes a restore an undo. It comes from the two clauses at the end of the
+/// `RESTORE` statement, which name an LSN and the number of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UndoLimit {
     /// Only the objects that have changed up to this LSN. Release 0.5.0 has written such a limit.

@@ -1,8 +1,8 @@
 //! The records of what points in time (*moments*), backups and branches keep from deletion.
 //!
 //! `state/holds.rs` and `state/moments.rs` have the behaviour. A *document* is a metadata file. A
-//! *line* is the series of a table's records that one document serves. An *incarnation* is a branch
-//! from one merge to the next, with folders of its own.
+//! *line* is a series of a table's records that can all be read from one document. An *incarnation*
+//! is a branch from one merge to the next, with folders of its own.
 //!
 //! A table gets another *history* when its document is replaced. The *layer* of a branch has its
 //! changed rows. An *erasure* is an `ERASE TABLE`, and a *hold* is a reason to keep files.
@@ -35,7 +35,7 @@ pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_LIVES);
 /// The incarnations that backups keep, by warehouse and number.
 pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_LIVES);
 
-/// An incarnation that has ended, but that a held backup has.
+/// An incarnation that has ended, but whose files must stay because a held backup contains it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Saved {
     pub incarnation: Incarnation,

@@ -26,7 +26,8 @@ pub enum Job {
         /// The first table that is left.
         from: Position,
     },
-    /// Makes the expiries due that have kept snapshots for moments.
+    /// Reviews the tables whose last expiry had to keep snapshots for moments, because these
+    /// moments may have been given up since.
     Release {
         /// The id of the warehouse.
         warehouse: u64,
@@ -46,7 +47,8 @@ codec!(enum Job {
 });
 
 impl Job {
-    /// Writes the key. A job replaces one that does the same, and so begins again.
+    /// Writes the key. A new job replaces a waiting job with the same key. So a second change of a
+    /// database's settings starts its review again from the first table.
     pub fn key(&self, key: &mut Vec<u8>) {
         // The tags only keep the keys of different kinds of jobs apart.
         match self {

@@ -1,8 +1,10 @@
-//! The records and commands of maintenance. The golden tests fix the bytes.
+//! The stored records and the commands of maintenance, which expires snapshots, compacts small
+//! files and deletes unused files. The golden tests fix the bytes.
 //!
 //! `state/maintenance.rs` has the behaviour. A *scheduled* task becomes due by a change of the
 //! catalog, and an *ordered* one comes from `ALTER TABLE .. EXECUTE`. A *switch* is the property
-//! `maintenance`. A *moment* is a point in time.
+//! `maintenance`, which turns scheduled tasks on or off. A *moment* is an earlier point in time
+//! that the catalog keeps readable. A task is *open* until it has ended.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -11,9 +13,10 @@
 //! | 48 | [`Slot`] | [`Plan`] |
 //! | 49 | number of a task | [`Task`] |
 //! | 50 | warehouse id, [`Work`], time, number of a task | index of tag 49 |
-//! | 51 | 1 if ordered, position | number of an ended task |
+//! | 51 | 1 if ordered or else 0, sequence number of the ending | number of an ended task |
 //! | 52 | warehouse id, [`Work`] | [`Tally`] |
 //! | 58 | warehouse id, number of an open ordered task | index of tag 49 |
+//! | 121 | [`Slot`] | the reason why the last scheduled compaction gained nothing |
 //!
 //! A worker has a *lease* on a task for one attempt. A *clean* is the task that deletes unused
 //! files. A `Swap` points a table to a new metadata file.
@@ -25,22 +28,27 @@ use crate::shared::keys::tag;
 
 /// The state of all maintenance, under the key 0.
 pub const CONTROL: Table<u8, Control> = Table::new(tag::MAINTENANCE);
-/// The switches that properties alone do not tell.
+/// The switches that need a row besides the property: each `on` that an entitled user has set, and
+/// the switch of each purged table. [`Switch`] gives the reasons.
 pub const SWITCHES: Table<(u64, u64), Switch> = Table::new(tag::SWITCHES);
 /// The plans of scheduled work.
 pub const PLANS: Table<Slot, Plan> = Table::new(tag::PLANS);
-/// The reasons for which the last scheduled compactions have left their tables as they were.
+/// The worker's reason why the last scheduled compaction of a table gained nothing. The row is
+/// deleted when a later compaction gains something or gives no reason.
 pub(crate) const DECLINED: Table<Slot, String> = Table::new(tag::DECLINED);
 /// Open and ended tasks by number.
 pub const TASKS: IndexedTable<u64, Task> = IndexedTable::new(tag::TASKS, &[&QUEUE, &ORDERS]);
-/// The tasks that workers can get, by the time from which they can.
+/// The tasks that workers can claim, by warehouse, kind, and the time from which a worker can claim
+/// the task.
 pub const QUEUE: Index<u64, Task, (u64, u8, u64)> =
     Index::new(tag::TASK_QUEUE, |_, task| Some((task.warehouse, task.work as u8, task.turn_us()?)));
-/// The open tasks that users have ordered, by warehouse. No plan has them.
+/// The open tasks that users have ordered, by warehouse. A [`Plan`] names only a scheduled task, so
+/// ordered tasks need this index to be found.
 pub(crate) const ORDERS: Index<u64, Task, u64> = Index::new(tag::TASK_ORDERS, |_, task| {
     (task.order.is_some() && task.is_open()).then_some(task.warehouse)
 });
-/// The numbers of the last ended tasks.
+/// The numbers of the last ended tasks, in the order in which the tasks ended. Ordered tasks have a
+/// list of their own, so that scheduled tasks do not push them out.
 pub const ENDED: Table<(u8, u64), u64> = Table::new(tag::ENDED_TASKS);
 /// The counts of tasks.
 pub const TALLIES: Table<(u64, u8), Tally> = Table::new(tag::TALLIES);
@@ -48,7 +56,8 @@ pub const TALLIES: Table<(u64, u8), Tally> = Table::new(tag::TALLIES);
 /// The due time of a task that waits for a commit.
 pub const NEVER: u64 = u64::MAX;
 
-/// The id of a warehouse, that of a table or else 0, and a [`Work`].
+/// The key of a [`Plan`]: the id of a warehouse, the id of a table, and a [`Work`]. For work on the
+/// whole catalog, the id of the table is 0.
 pub type Slot = (u64, u64, u8);
 
 /// The kind of a task.
@@ -81,23 +90,31 @@ pub struct Control {
     pub is_paused: bool,
     /// The highest number of a task.
     pub last_task: u64,
-    /// The numbers of scheduled and of ordered tasks that have ended.
+    /// How many scheduled tasks (`.0`) and ordered tasks (`.1`) have ended. Each count is the next
+    /// sequence number in its list in [`ENDED`].
     pub ended: (u64, u64),
 }
 versioned!(struct Control { 1 = { is_paused, last_task, ended } });
 
-/// The switch of a catalog, database, table or view. The property `maintenance` = `on` counts only
-/// with this row: earlier releases stored it for anybody, and without an effect.
+/// The switch of a catalog, database, table or view. The row has two uses.
+///
+/// The property `maintenance` = `on` counts only if this row confirms it. Earlier releases let any
+/// user store that property, which had no effect then.
+///
+/// A table that was dropped with `purge` loses its properties before a clean decides whether to
+/// delete its files. So the drop saves the table's switch in this row.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Switch {
-    /// Its own value. That of a live one is only stored if it is on.
+    /// The value that is set on the object itself. An object that is not dropped has a row only for
+    /// `on`, because `off` counts without a row. For a purged table, `off` is stored too.
     pub own: Option<bool>,
-    /// The value that the databases of a purged table had at its drop. They may be gone since.
+    /// The value that a purged table inherited from the databases around it when it was dropped.
+    /// The value is stored because these databases may be dropped too.
     pub around: Option<bool>,
 }
 versioned!(struct Switch { 1 = { own, around } });
 
-/// The files of a table.
+/// The totals of a table's files, from which the catalog estimates the need for a compaction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Load {
     /// The number of data files.
@@ -114,16 +131,20 @@ codec!(struct Load { files, bytes, deletes });
 pub struct Plan {
     /// The number of the open task.
     pub task: Option<u64>,
-    /// The time at which the last one was done; 0 for none.
+    /// The time at which the last task ended with success, or 0 if no task has.
     pub done_us: u64,
-    /// True if the last expiry has kept snapshots for moments.
+    /// True if the last expiry had to keep old snapshots because moments need them. When such
+    /// moments are given up, a job finds the table by this flag and schedules another expiry.
     pub is_held: bool,
-    /// The files that the last compaction has left.
+    /// The totals that the last compaction has left. Only the files beyond these totals count
+    /// towards the next compaction.
     pub merged: Load,
-    /// The number of compactions in a row that gained nothing.
+    /// The number of compactions in a row that gained nothing. Each of them doubles, up to a limit,
+    /// the number of small files that the next compaction waits for.
     pub futile: u32,
-    /// The files when the running compaction began, and the number of the next snapshot in the
-    /// history.
+    /// The table's totals when the running compaction began (`.0`), and how many snapshots the
+    /// table had ever got by then (`.1`). Writers may add files during the compaction, so its gain
+    /// is computed from the `replace` snapshots that were added after that count.
     pub began: (Load, u64),
 }
 versioned!(struct Plan { 1 = { task, done_us, is_held, merged, futile, began } });
@@ -157,7 +178,8 @@ pub struct Order {
 }
 versioned!(struct Order { 1 = { user, before_us, keep, arguments } });
 
-/// The table of a task. The names serve once it is dropped.
+/// The table of a task. The names are stored so that the task can still show them after the table
+/// is dropped.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Subject {
     /// The id of the table.
@@ -188,9 +210,10 @@ pub struct Task {
     pub due_us: u64,
     /// The end of the pause after an attempt without success. No commit shortens it.
     pub rest_us: u64,
-    /// The time at which more is due because of changes while it ran.
+    /// The time at which the next task is due, if a change of the catalog has asked for more work
+    /// while this task was running.
     pub again_us: Option<u64>,
-    /// The number of attempts, which is that of the last lease.
+    /// The number of attempts so far. The count also identifies the lease of the last attempt.
     pub lease: u64,
     /// The length of that lease, and its end.
     pub lease_us: (u64, u64),
@@ -227,8 +250,9 @@ impl Task {
         (self.warehouse, self.table.as_ref().map_or(0, |table| table.id), self.work as u8)
     }
 
-    /// Returns the time from which a worker can get the task. A new order comes before all others.
-    /// An ordered expiry runs in the statement of its user.
+    /// Returns the time from which a worker can get the task. An ordered task that has had no
+    /// attempt gets 0, and so comes first. A running task can be taken over when its lease ends. No
+    /// worker gets an ordered expiry, because the user's own statement runs it.
     pub fn turn_us(&self) -> Option<u64> {
         let is_ordered = self.order.is_some();
         match self.state {
@@ -246,7 +270,7 @@ impl Task {
 pub struct Tally {
     /// The number of running tasks.
     pub running: u64,
-    /// The running clean.
+    /// The number of the catalog's running clean task. A catalog runs one clean at a time.
     pub cleaning: Option<u64>,
     /// The number of open tasks that keep failing.
     pub failing: u64,
@@ -272,11 +296,13 @@ pub enum Step {
     Renew(Lease),
     /// Ends an attempt.
     Finish(Lease, Report),
-    /// Commits a part of an expiry, or all.
+    /// Commits one round of an expiry. A large expiry takes several rounds.
     Expire(Lease, Round),
     /// Adds an ordered task.
     Order {
-        /// Its number, which must be free. The statement that follows names it.
+        /// The number of the new task, which must be free. `ALTER TABLE .. EXECUTE` chooses the
+        /// number before this command runs, because it must already tell the host to continue with
+        /// `WAIT FOR TASK <number>`.
         number: u64,
         /// The id of the table.
         table: u64,
@@ -329,7 +355,8 @@ pub enum Ending {
     Done,
     /// It has failed.
     Failed,
-    /// It has lost against a writer.
+    /// The attempt has given way to a concurrent writer of the table, or its worker was told to
+    /// stop.
     Yielded,
     /// The cluster does not own the warehouse.
     Skipped,

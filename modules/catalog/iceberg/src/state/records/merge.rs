@@ -27,7 +27,7 @@ pub struct Merge {
     pub review: Option<Review>,
 }
 
-/// Only a merge with a review has version 2.
+/// A merge without a review is encoded as version 1. Version 2 adds the review at the end.
 impl Codec for Merge {
     fn encode(&self, out: &mut Writer) {
         out.byte(if self.review.is_some() { 2 } else { 1 });
@@ -56,8 +56,9 @@ impl Codec for Merge {
     }
 }
 
-/// The part of a branch's diff on which a reviewer relies, the smaller one first. The merge must
-/// give the main catalog just that.
+/// The part of a branch's diff that a reviewer has seen and relies on. The merge must have exactly
+/// that effect on the main catalog. The variants are ordered from the weaker demand to the
+/// stricter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Review {
     /// The changes: the added and deleted rows, the columns and the names.

@@ -44,7 +44,9 @@ pub struct Restore {
     pub at: Stamp,
     /// The number of the user. Nobody else can resume the restore.
     pub user: u64,
-    /// The number of steps that have prepared objects again.
+    /// The number of steps that had to write an object's document again, because the earlier one
+    /// was outdated. At a limit the restore fails, so that busy tables cannot keep it running for
+    /// ever.
     pub repeats: u64,
 }
 versioned!(struct Restore { 1 = { warehouse, reach, at, user, repeats } });
@@ -56,7 +58,8 @@ pub struct Rewound {
     pub id: u64,
     /// The version from which the document was made.
     pub version: u64,
-    /// The exchange of the pointer, or `None` if that version has the content.
+    /// The exchange of the pointer, or `None` if that version already has the content of the
+    /// moment.
     pub swap: Option<Swap>,
     /// The differences from the moment that remain.
     pub warnings: Vec<String>,

@@ -2,7 +2,7 @@
 //!
 //! - `Changed` is the number of changed tables, views and databases.
 //! - `Before` is the catalog version (*position*) before the change, such as `1:4711`.
-//! - `Tag` keeps that version, unless the retention does.
+//! - `Tag` names the tag that keeps that version. There is none if the retention keeps it.
 //! - `Undo` has the `RESTORE` statements that lead back there.
 //!
 //! The last three cells are passed around as an array of three optional texts.

@@ -1,12 +1,16 @@
 //! Finds the ids of the tables, views and databases that may have changed since a point in time (a
 //! *moment*), so that the plan of a small restore need not compare the whole catalog.
 //!
-//! There are three searches, and the first one that stays within its limit counts:
+//! There are three searches:
 //!
 //! 1. The changes since the moment. These are few if the moment is recent.
 //! 2. The objects with *undo rows*, the stored earlier values. These are few if many commits went
 //!    to few tables.
 //! 3. All content of the restored database, which may be small in a busy catalog.
+//!
+//! Search 2 runs only if search 1 has more pages to read than `PAGES_MAX`. If search 1 reaches its
+//! end with more than `COMPARED_MAX` ids, search 2 is skipped. Search 3 runs if neither search
+//! reaches its end, or if the search that does has found more than `COMPARED_MAX` ids.
 //!
 //! `past` reads the state at the moment, and `past.present` that of today. The key of an undo row
 //! is the changed key, which begins with a *tag* for its kind, and then the LSN of the change.
@@ -46,7 +50,9 @@ fn in_changes(past: &Past<'_>) -> Option<BTreeSet<u64>> {
     None
 }
 
-/// Jumps from object to object, however many rows each has. Also finds those of other catalogs.
+/// Returns the ids of the objects that have an undo row after the moment, or `None` after
+/// `SCANS_MAX` scans. The search jumps from object to object, however many undo rows each has. The
+/// keys do not name the catalog, so the result also has ids of other catalogs.
 fn with_undo_rows(past: &Past<'_>) -> Option<BTreeSet<u64>> {
     let mut ids = BTreeSet::new();
     let mut scans_left = 0..SCANS_MAX;

@@ -1,9 +1,9 @@
 //! Says which rows a restore or merge may change: the rows that it *covers*.
 //!
-//! The gate of an atomic publish stops the writers of these rows, and the plan of a restore leaves
-//! out all others. A restore covers the rows that have changed in a range of LSNs, which the undo
-//! rows show. An undo covers the objects with the footprints of its command. A merge covers the
-//! rows in its branch's layer.
+//! The lock of an atomic publish stops other writers of these rows, and the plan of a restore
+//! leaves out all other rows. A restore covers the rows that have changed in a range of LSNs, which
+//! the undo rows show. An undo covers the objects with the footprints of its command. A merge
+//! covers the rows in its branch's layer.
 //!
 //! An *undo* is a restore that takes back one merge or restore, which has left a *footprint* on
 //! each object that it changed. An *undo row* has the value of a key before a change. A *layer* has
@@ -49,7 +49,8 @@ impl Covers {
             Self::Command(command) if matches!(key[0], tag::LAKE_OBJECTS | tag::NAMESPACES) => {
                 command.footprint(store, undo::id_in(key)).is_some()
             }
-            // Names have no footprints. Only the lock asks for them, and may stop a few more.
+            // The rows of names have no footprints, so every name that the command's log entry has
+            // changed counts. Only the lock asks about names, so at worst a few more writers wait.
             Self::Command(CommandId { lsn, .. }) => {
                 undo::first_change(store, key, lsn - 1) == Some(lsn)
             }

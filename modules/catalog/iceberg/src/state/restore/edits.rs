@@ -53,7 +53,8 @@ pub fn of_database(warehouse: u64, database: &Database) -> Option<PublicationEdi
     database.differs().then_some(PublicationEdit { heading, portable: PortableChange::Run(action) })
 }
 
-/// Returns the changes of an object under its present name, which it gives up if it must.
+/// Returns the changes of an object under its present name: the commit of its content, and then its
+/// drop, or the freeing of its name if the object is renamed.
 pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<PublicationEdit> {
     // `Vacate` only frees the name. `arrival` gives the new one with `Enter`.
     let leaves = match item.then {

@@ -23,8 +23,9 @@ pub const IDLE_US: u64 = 3_600_000_000;
 /// The time for which a restore can be undone in any case, in microseconds: seven days.
 pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
 
-/// The tags that restores have created, by warehouse, name of the user and name of the tag. They
-/// count for their user, and not for the catalog. The value is true for the tag of an undo.
+/// The tags that restores have created, by warehouse, name of the user and name of the tag. Such a
+/// tag counts against a limit for its user, and not against the catalog's limit on tags. The value
+/// is true for the tag of an undo.
 #[doc(hidden)]
 pub const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
 

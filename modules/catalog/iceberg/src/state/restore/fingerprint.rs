@@ -25,14 +25,16 @@ const DROPPED: [u8; 16] = [0; 16];
 /// Returns the fingerprint of a table or view. `None` stands for a dropped one.
 pub fn of_object(store: &dyn ReadStore, placed: Option<&Placed>) -> [u8; 16] {
     let Some(Placed { object, levels }) = placed else { return DROPPED };
-    // The id of the table's list of snapshots. `rows` is the last one that is no compaction.
+    // The id of the table's list of snapshots. `rows` is the newest snapshot that is no compaction,
+    // so that a compaction leaves the fingerprint as it is.
     let history = object.history.0;
     let rows = object.current.map(|head| origin_of_rows(store, history, head));
     let structure = STRUCTURES.get(store, &object.id).unwrap_or_default();
     let refs = TABLE_REFS.get(store, &history).unwrap_or_default().list;
     let properties = DEFINITIONS.get(store, &object.id).unwrap_or_default().properties;
 
-    // The state leaves out what is too large. Any commit may then have changed that part.
+    // The state leaves out a schema, a list of refs or properties that are too large. Any commit
+    // may have changed such a part, so the fingerprint then includes the digest of the document.
     let is_whole =
         [&structure.schema, &structure.spec, &structure.order].iter().all(|it| it.is_some())
             && !refs.is_too_long

@@ -2,7 +2,7 @@
 //!
 //! A log entry can have many commands, and undo rows know only the entry. So a merge or restore
 //! leaves a *footprint* for each object that it changes. Its undo restores only these objects, and
-//! learns from the footprints whether it would take the change of another command along.
+//! learns from the footprints whether it would also take back the change of another command.
 //!
 //! An *undo row* has the value of a key before a log entry. A footprint's `after` is a digest (the
 //! *fingerprint*) of the object after the command, or `None` if an earlier command of the entry has
@@ -36,7 +36,9 @@ impl Recording {
     pub fn begin(store: &dyn ReadStore, command: CommandId, edits: &[PublicationEdit]) -> Self {
         let keys = edits.iter().filter_map(|edit| changed_key(&edit.portable));
         let known = BTreeSet::from_iter(keys).into_iter().map(|key| {
-            // An undo row at this LSN is the command's own if an earlier batch has left it.
+            // An undo row at this LSN shows that the log entry has changed the object already. That
+            // was another command, unless an earlier batch of this large merge or restore has left
+            // a footprint with a fingerprint on the object.
             let is_preceded = UNDO.contains(store, &undo::key(&key, command.lsn))
                 && command
                     .footprint(store, undo::id_in(&key))

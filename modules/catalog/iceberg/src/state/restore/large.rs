@@ -61,7 +61,7 @@ pub struct LargeStep {
 }
 codec!(struct LargeStep { number, stage });
 
-/// The work of a command. Never change or reuse a tag.
+/// The work of a command. Never change or reuse the number that `codec!` gives a variant.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stage {
     /// Locks the restored database or catalog. `None` continues the restore with this number, which
@@ -69,7 +69,8 @@ pub enum Stage {
     Begin(Option<Restore>),
     /// Tries the changes for a part of the plan.
     Prepare { from: Cursor, to: Cursor, edits: Vec<PublicationEdit>, tally: RestoreTally },
-    /// Makes all changes visible. The generation of the cluster is for the positions.
+    /// Makes all changes visible. The generation of the cluster is needed for the position that the
+    /// answer shows, such as `1:4711`.
     Publish { generation: u64 },
     /// Settles a batch.
     Settle,
@@ -125,8 +126,8 @@ impl Reach {
     }
 }
 
-/// Returns the catalog's `restore.step-size`. A value that is no positive number is ignored, as a
-/// property of the user's own.
+/// Returns the catalog's `restore.step-size`. A value that is no positive number is ignored: it is
+/// taken for a property that the user has set for another purpose.
 pub fn step_size(warehouse: &Warehouse) -> Option<usize> {
     let size: u32 = warehouse.properties.get(STEP_SIZE)?.parse().ok()?;
     (size > 0).then_some(size as usize)

@@ -40,7 +40,7 @@ mod left;
 pub mod parts;
 mod undo;
 
-/// The number of erased tables among which those are sought that a warning names.
+/// The number of erased tables, and of unregistered ones, that a plan reads for its warnings.
 const ERASED_MAX: usize = 256;
 const WAS_ERASED: &str = "it stays as it is now, because it was erased from the history";
 
@@ -66,7 +66,8 @@ pub struct Database {
     pub now: Option<Namespace>,
     /// The properties that it gets, unless it must be dropped.
     pub wanted: Option<Properties>,
-    /// The privileges that decide who sees it: those of the moment's database, if there was one.
+    /// The object whose privileges decide who sees this difference: the database of the moment, or
+    /// the present database if the moment had none with this name.
     pub on: Securable,
     /// The differences from the moment that remain.
     pub warnings: Vec<String>,
@@ -435,7 +436,8 @@ impl RestoreSides<'_> {
         }
 
         let mut items: Vec<_> = self.item(id).into_iter().collect();
-        // Another object gives the name up. It keeps its content.
+        // If another object has the name now, the restore drops that object or gives it its earlier
+        // name, but does not rewind its content.
         let other = holder.filter(|holder| *holder != id).and_then(|holder| self.item(holder));
         items.extend(other.map(|other| Item { rewinds: false, ..other }));
 

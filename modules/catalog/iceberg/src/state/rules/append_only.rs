@@ -93,7 +93,8 @@ fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), Stri
         }
         at = match added.get(&id) {
             Some(parent) => *parent,
-            // The merge of a branch continues the snapshot before a compaction.
+            // If `main` was compacted after a catalog branch began, the snapshots that the branch's
+            // merge adds descend from the snapshot before that compaction, which has the same rows.
             None if at != summary.current
                 && !jumps(summary)
                 && have_same_rows(case.store, case.object.history.0, at, Some(old)) =>

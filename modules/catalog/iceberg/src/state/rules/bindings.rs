@@ -132,8 +132,9 @@ pub(crate) fn remove(store: &mut dyn WriteStore, name: &String) -> Option<Bindin
     BINDINGS.delete(store, name)
 }
 
-/// Removes the bindings of a place that is gone for good; for a warehouse, all in it. The draft of
-/// a command cannot release a rule, so a job does.
+/// Removes the bindings of a place that is gone for good; for a warehouse, all in it. To *release*
+/// a rule is to tell the host that it may be uninstalled. A command that runs on a draft cannot do
+/// that, so this function leaves it to a job.
 pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
     let names: Vec<_> = if place == warehouse {
         in_warehouse(store, warehouse).collect()

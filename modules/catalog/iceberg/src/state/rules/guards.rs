@@ -49,7 +49,8 @@ pub fn are_in(
     (warehouse, levels): (u64, &[String]),
     switches: &Switches<'_>,
 ) -> bool {
-    // Without the end mark, the levels are the beginning of those of nested namespaces.
+    // The encoded levels end with a byte that marks their end. Without that byte, the prefix for
+    // `a` also matches the keys of nested namespaces such as `a.b`.
     let mut below = GUARDS.prefix(&(warehouse, Levels(levels.to_vec())));
     below.pop();
 

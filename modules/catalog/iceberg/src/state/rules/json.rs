@@ -242,7 +242,7 @@ fn cut_values<'s>(
     let changed =
         changed.filter_map(|change| side.definition.properties.get_key_value(&change.name));
     let cut = changed.filter(|(name, value)| may_be_cut(name, value));
-    // More of them do not fit into the text.
+    // More cut values than this would not fit into the JSON of one side's properties.
     cut.take(PROPERTIES_BYTES_MAX / TEXT_MAX).map(|(name, _)| name.as_str())
 }
 

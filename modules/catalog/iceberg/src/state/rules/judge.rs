@@ -127,7 +127,8 @@ impl Judge {
         let built_in = |rule: FullRule| {
             let objection = rule.objection(case, switches, switches.value(own, rule.property))?;
             let own = (case.object.securable(case.warehouse.id), own);
-            // The firm value is the nearest one that does not yield.
+            // `firm` is the nearest value of the switch that does not yield. The objection keeps
+            // its force only if the rule also objects with that value.
             let firm = switches.value_but(own, rule.property, |on| yields(on, rule.property));
             let firm = rule.objection(case, switches, firm);
             firm.or(Some(Objection { warns: true, ..objection }))
@@ -194,8 +195,10 @@ impl Judge {
 
     /// Adds the objections of bindings to those that were `found`.
     ///
-    /// Expressions first get the change without its two sides. An absent variable is an error, and
-    /// CEL ignores only errors that cannot matter. So a verdict holds for the whole change, too.
+    /// Expressions first get the change without its two sides. The sides take most of the work, and
+    /// an expression such as `operation != 'drop' || before.name == 'tmp'` rarely needs them. An
+    /// absent variable is an error, and CEL ignores only errors that cannot change the result. So a
+    /// verdict without the sides also holds with them.
     fn ask_all(
         &mut self,
         context: &Context,

@@ -73,8 +73,9 @@ pub fn to_restore(
     Some(Objection { reason: reason.to_owned(), ..objection })
 }
 
-/// Returns the objection to a change that needs no merge, but can lose something. Only those may
-/// make it who may restore, and maintainers. `deed` completes "only a user .. can".
+/// Returns the objection to a change that needs no merge, but can lose something. Only maintainers,
+/// and users whom [`to_restore`] lets restore, may make such a change. `deed` completes "only a
+/// user .. can".
 pub fn to_loss(
     access: &Access<'_>,
     switches: &Switches<'_>,
@@ -94,7 +95,8 @@ pub fn changing(property: &str) -> String {
     format!("change {property} in this way, because files, snapshots or checks could be lost")
 }
 
-/// Returns whether a rule of a table refuses changes of rows that it lets pass as a compaction.
+/// Returns whether `rule.merge-only` or `rule.append-only` is enforced for a table. Both rules let
+/// compactions pass, so a writer could get round them by calling another change a compaction.
 pub fn trusts_compactions(switches: &Switches<'_>, own: &Properties) -> bool {
     [RULE, append_only::RULE].iter().any(|rule| {
         rule.setting(switches.value(own, rule.property)).is_some_and(|setting| !setting.warns)
@@ -120,7 +122,8 @@ pub(super) fn objection(
             // `apply/protection.rs` judges the values, because it knows those of maintenance.
             Some(Exemption::Guards) => None,
 
-            // Any writer can call a snapshot a compaction, so only the word of a maintainer counts.
+            // Any writer can call a snapshot a compaction, so the exemption holds only if the
+            // caller is a maintainer.
             Some(Exemption::Maintenance) if access.maintains() => None,
             _ => Some(objection),
         },

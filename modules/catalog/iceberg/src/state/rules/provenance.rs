@@ -87,7 +87,8 @@ pub fn yields(access: &Access<'_>, moment: u64, on: Securable, rule: &str) -> bo
 }
 
 /// Returns whether a snapshot in the snapshot log of a table got there by a commit in its present
-/// place. The entries that a table brings along are another catalog's word, or met other rules.
+/// place. Older entries do not count: they came from another catalog with a registered table, or
+/// were checked by the rules of another place.
 pub fn was_logged_here(store: &dyn ReadStore, table: &Object, snapshot: i64) -> bool {
     let arrived = PROVENANCE.get(store, &table.id).unwrap_or_default().arrived;
     // The LSNs and times at which the snapshot became current, other than by its own commit.

@@ -36,7 +36,8 @@ const STATEMENT: &str = "COUNT REFUSAL BY";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
     pub by: RefusalCount,
-    /// The table or view. For one that was to be created, all of its database.
+    /// The table or view. If the refused change was its creation, it has no id, so this names all
+    /// tables or views of its database.
     pub on: Securable,
     /// Its name, with that of the catalog.
     pub object: String,

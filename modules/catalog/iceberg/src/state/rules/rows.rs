@@ -55,8 +55,8 @@ pub struct Inspected {
 codec!(struct Inspected { version, findings });
 
 /// Returns whether a table with its `own` properties comes under a new check of rows when it moves
-/// from `left` to `to`. An equal check in the table or in its old database does not count, because
-/// it may be younger than the rows.
+/// from `left` to `to`. A check is new even if the table or its old database has an equal one,
+/// because that check may have been set after the rows were written.
 pub fn meets_checks(table: &Object, own: &Properties, [left, to]: [&Switches<'_>; 2]) -> bool {
     let is_met = |rule: &FullRule| {
         let place = to.origin(rule.property);
@@ -98,7 +98,8 @@ pub fn inherited(switches: &Switches<'_>) -> Option<u64> {
 }
 
 /// Fails with a conflict if the findings stem from other checks, as on a frontend that lags. The
-/// host then evaluates the request again. The version of a table covers its own properties.
+/// host then evaluates the request again. Only inherited checks are compared, because a change of
+/// the table's own properties changes its version, which is a conflict anyway.
 pub fn check_fresh(case: &FullCase<'_>, switches: &Switches<'_>) -> Result<(), Refusal> {
     let Some(summary) = case.summary.filter(|summary| summary.current.is_some()) else {
         return Ok(());

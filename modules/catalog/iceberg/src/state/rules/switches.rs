@@ -219,7 +219,8 @@ impl<'a> Switches<'a> {
         Ok(())
     }
 
-    /// Checks that the caller may end a rule here. Whatever has that effect needs the same.
+    /// Checks that the caller may end a rule here. Other changes that have the effect of ending the
+    /// rule use this check too.
     pub(crate) fn check_end(&self, access: &Access<'_>, property: &str) -> Result<(), Refusal> {
         self.check_exception(access, property, OFF)
     }

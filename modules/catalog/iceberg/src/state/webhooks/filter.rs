@@ -35,7 +35,8 @@ const WIDE: [&str; 7] = [
 /// The number of a user's grants that are searched for a database inside a restored one.
 const GRANTS_MAX: usize = 1000;
 
-/// A filter goes by names, because jobs replace a table by another one with the same name.
+/// The changes that a webhook wants. A filter has names and no ids, because users' pipelines often
+/// replace a table by a new one with the same name, which has another id.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Filter {
     pub catalog: String,

@@ -16,16 +16,20 @@ use crate::shared::keys::tag;
 
 /// The runs of parts, each by the number of its last change.
 pub const PARTS: Table<u64, PartRange> = Table::new(tag::CHANGE_PARTS);
-/// The number of the change that has told of a publication, by the number of the publication.
+/// For each publication, the number of its whole, such as its change `merge branch`. Later commands
+/// make the parts of a publication, and look up here which whole they belong to.
 pub const WHOLES: Table<u64, u64> = Table::new(tag::CHANGE_WHOLES);
-/// The number of outdated runs that a new run removes.
+/// The number of outdated runs that a new run removes. It is more than the one run that is added,
+/// so outdated runs do not pile up.
 const REMOVED_MAX: usize = 2;
 
-/// Parts with consecutive numbers.
+/// A run: the parts from the number `first` up to the number in the row's key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PartRange {
     pub first: u64,
-    /// The number of the change that tells of the whole. `None` for parts that no webhook sends.
+    /// The number of the whole to which these parts belong. `None` makes every webhook skip the
+    /// parts. It marks the creation and the drop of the tags that a restore or merge makes for
+    /// itself, such as `before_restore_7`.
     pub whole: Option<u64>,
 }
 codec!(struct PartRange { first, whole });
@@ -43,7 +47,7 @@ pub fn begin(store: &dyn ReadStore) -> u64 {
     next_change(store)
 }
 
-/// Marks the changes since [`begin`].
+/// Stores the changes from the number `first`, which [`begin`] has returned, as one run.
 pub fn end(store: &mut dyn WriteStore, first: u64, whole: Option<u64>) {
     let next = next_change(store);
     if next == first || WEBHOOKS.iter(store).next().is_none() {

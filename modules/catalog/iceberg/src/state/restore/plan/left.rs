@@ -49,7 +49,8 @@ impl RestoreSides<'_> {
         databases::obstacle(self.now, &warehouse, database, &url).map(|_| url)
     }
 
-    /// Returns the reason why an unregistered or forgotten table of the moment stays away.
+    /// Returns the text that says why the restore cannot bring back an unregistered or forgotten
+    /// table, and how the user can.
     pub(super) fn way_back(&self, then: &Placed) -> String {
         match removal::dropped(self.now, then.object.id) {
             Some((_, left)) => format!(
@@ -95,7 +96,8 @@ impl RestoreSides<'_> {
 
             // A table that was created again under the same name may have taken over the folder.
             let folders = OWNERS.get(self.now, &item.id()).into_iter().flat_map(|it| it.folders);
-            // A location (no path from a property) loses `is_checked` when a new table shares it.
+            // A table's location loses the mark `is_checked` when a new table shares it. Folders
+            // from properties such as `write.data.path` (`is_path`) are not considered here.
             let mut shared =
                 folders.filter(|folder| !folder.is_path() && !folder.is_checked).map(|it| it.url);
             let stays =

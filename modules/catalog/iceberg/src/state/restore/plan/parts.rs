@@ -88,8 +88,9 @@ impl Cursor {
 
 impl Plan {
     /// Returns at most `size` differences of one pass, and the cursor after them. The moment must
-    /// be kept, and the restored part must be the same for all parts. Rows that
-    /// `covers` leaves out have changed only after the restore began, and stay.
+    /// be kept, and the objects to restore must not change between the calls. Objects that `covers`
+    /// leaves out stay as they are: they have changed only after the restore began, or an undo does
+    /// not concern them.
     pub(crate) fn part(
         store: &dyn ReadStore,
         restore: &Restore,

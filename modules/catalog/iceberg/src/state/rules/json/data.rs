@@ -157,7 +157,8 @@ impl<'a> Data<'a> {
             at = snapshot.parent_id;
         }
 
-        // The merge of a branch continues the snapshot before a compaction.
+        // If `main` was compacted after a catalog branch began, the snapshots that the branch's
+        // merge adds descend from the snapshot before that compaction, which has the same rows.
         let (store, history) = (self.case.store, self.case.object.history.0);
         let meets = at == from || !steps.is_empty() && have_same_rows(store, history, at, from);
         (meets && !self.case.is_replaced).then_some(steps)
