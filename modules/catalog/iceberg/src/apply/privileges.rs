@@ -4,7 +4,7 @@
 //! |---|---|
 //! | create a catalog | `CREATE EXTERNAL CATALOG` on the system; for a folder on a disk also `FILE` |
 //! | change or drop a catalog or namespace | `ALTER` or `DROP` on it |
-//! | create or drop a tag | see [`versions`](super::versions) |
+//! | create or drop a tag | see [`ref_privileges`](super::ref_privileges) |
 //! | erase a table from the history | the role `root` or `db_admin` |
 //! | create a namespace | `CREATE DATABASE` on the catalog |
 //! | create, register or recover a table or view | `CREATE TABLE` or `CREATE VIEW` on the namespace |

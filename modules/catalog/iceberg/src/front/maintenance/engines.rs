@@ -90,7 +90,7 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     tokens.end()?;
 
     let (task, warehouse) = leases::running(scope.store, lease)?;
-    // Fails if maintenance is paused or off, or if the table was dropped.
+    // Fails if the task must not go on, for example because maintenance is paused.
     let table = leases::going_on(scope.store, &task)?.table;
     // `Work::Merge` is compaction, and has nothing to do with branches.
     let (Some((namespace, object)), Work::Merge) = (table, task.work) else {

@@ -163,7 +163,7 @@ fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
 
 /// Evaluates the next round of a running expiry.
 pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> Evaluated {
-    // Fails if maintenance is paused or off, or if the table was dropped.
+    // Fails if the task must not go on, for example because maintenance is paused.
     let leases::Target { warehouse, table } = leases::going_on(scope.store, task)?;
     let (namespace, object) = table.ok_or_else(|| invalid("The task has no table"))?;
     // The user may have lost the privilege since the last round.
