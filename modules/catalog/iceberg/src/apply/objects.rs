@@ -3,7 +3,7 @@
 //! `Change::run` calls these methods after the check of privileges. Each method checks names, lets
 //! the commit rules judge the change (`hear`), and has `state::lifecycle` write the rows.
 //! *Switches* are the rule properties of a catalog and its databases. To *unregister* a table is to
-//! drop it for another catalog to take, so its files are never deleted.
+//! drop it for another catalog to take, so a hold keeps its files from cleanups.
 //!
 //! A *case* describes a change for the rules, with a `Side` for the state before and after.
 //! *Findings* are the verdicts of the row checks, which the evaluation has made from manifests.
@@ -22,7 +22,7 @@ use crate::state::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJEC
 use crate::state::lifecycle;
 use crate::state::model::{Dropped, Kind, Object};
 use crate::state::moments::Past;
-use crate::state::rules::rows::{Inspected, inherited, meets_checks};
+use crate::state::rules::rows::{Inspected, comes_under_new_checks, inherited};
 use crate::state::rules::{FullCase, Operation, Side, Switches, provenance};
 
 impl Change<'_> {
@@ -64,15 +64,16 @@ impl Change<'_> {
         let after = Side::of(&place.namespace.levels, &object, &definition);
 
         // A table must not bring unchecked rows into a database with row checks. A merge passes its
-        // findings in the edit before this one.
+        // findings in the edit before this one. No rules run on a branch.
         let inspected = self.verdicts.get_mut().inspected.take();
-        if meets_checks(&old, &definition.properties, [&old_switches, &switches])
+        if comes_under_new_checks(&old, &definition.properties, [&old_switches, &switches])
             && !self.is_on_branch(&place.warehouse)
         {
             let findings = match inspected {
                 Some(findings) => Some(findings),
                 None => self.findings_on(&old, &switches)?,
             };
+            // The rules get these findings in the call of `hear` below.
             self.verdicts.get_mut().judge.further.rows = findings;
             // Record that no check of this database has seen the table's earlier snapshots.
             provenance::note_arrival(self.store, old.id, self.stamp.lsn);
@@ -87,7 +88,8 @@ impl Change<'_> {
             self.hear_of_return(&old, [&old_switches, &switches])?;
         }
 
-        // A merge compares the object with its predecessor in an edit of its own.
+        // If a table of the new name was dropped lately, the rules compare the two tables. A merge
+        // does that in an edit of its own.
         if !self.verdicts.get_mut().is_merge {
             self.hear_of_namesake(&object)?;
         }
@@ -128,6 +130,7 @@ impl Change<'_> {
         };
         match self.seen.inspected.as_ref().filter(is_fresh) {
             Some(inspected) => Ok(Some(inspected.findings.clone())),
+            // A trial on a draft may still lack findings, and an exempt change needs none.
             None if verdicts.is_rehearsal || verdicts.is_exempt => Ok(None),
             None => Err(Refusal::new(Reason::Conflict, "the table or its checks have changed")),
         }
@@ -173,7 +176,7 @@ impl Change<'_> {
         Ok(object)
     }
 
-    /// Recovers a dropped object under the name and in the namespace `to`.
+    /// Recovers a dropped object, possibly under another name or in another namespace.
     pub(super) fn recover(
         &mut self,
         id: u64,

@@ -11,9 +11,10 @@
 //!
 //! Keys on a branch read the folders of the table, and write only the table's location on the
 //! branch. DuckDB puts its delete files beside the data files, so its keys may also *upload* files
-//! that are named like delete files into the other folders. A merge leaves the files where the
-//! branch wrote them, so keys in the main catalog (the *lake*) also write those folders. A *policy*
-//! is the text with which the store limits temporary keys to some folders.
+//! that are named like delete files into the other folders. A merge leaves the files in the
+//! branch's folder, and adds that folder to the table's earlier locations. So keys in the main
+//! catalog (the *lake*) write there too. A *policy* is the text with which the store limits
+//! temporary keys to some folders.
 //!
 //! A table's *folders* are its present and earlier locations, and its *paths*, which properties
 //! such as `write.data.path` name. A *staged* table is one that a later commit will create. A
@@ -167,7 +168,7 @@ impl Keys {
     }
 
     /// Returns the keys for a table. They also open its earlier folders, where it still has files,
-    /// and the paths that it has for itself. Returns `None` for a view, if the catalog gives
+    /// and its paths that no other table shares. Returns `None` for a view, if the catalog gives
     /// no keys, or if the caller may not read the table.
     pub fn of(access: &Access<'_>, object: &Object) -> Option<Self> {
         let namespace = NAMESPACES.get(access.store, &object.namespace)?;
@@ -212,6 +213,7 @@ impl Keys {
         let mut folders = Vec::new();
         let mut is_creator = creators::is_entitled(access, &place.warehouse);
         for id in last.iter().filter_map(|(_, id)| u64::unpack(id).ok()) {
+            // The creator's exemption ends if a staged folder may contain files of others.
             is_creator =
                 is_creator && creators::occupied_folder(access.store, id, None, false).is_none();
             folders.push(OWNERS.get(access.store, &id)?.location().to_owned());
@@ -316,6 +318,8 @@ impl Keys {
         };
         self.folders
             .retain(|url| owner.folders.iter().any(|folder| folder.url == *url) && is_alone(url));
+
+        // There are no keys if the table's location is among the folders that were just removed.
         (self.folder() == then.location).then_some(self)
     }
 

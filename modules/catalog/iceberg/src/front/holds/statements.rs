@@ -6,7 +6,8 @@
 //! - `HOLD WAREHOUSE` comes from the host before this cluster takes a warehouse over. It keeps the
 //!   files of commits that this cluster may lack, until a user runs `RELEASE WAREHOUSE`.
 //! - `EXECUTE own_folders()` and `share_folders()` declare whether other programs may have files in
-//!   the locations of a table or catalog.
+//!   the folders of a table. For a catalog, they only decide whether locations with random names
+//!   from earlier releases count as their tables' own.
 //!
 //! A *warehouse* is the location of a catalog's files. A *worker* is a caller with all privileges
 //! on the objects, or with `OPERATE`. A *draft* collects writes without storing them.

@@ -19,7 +19,7 @@ use crate::state::holds::Observed;
 use crate::state::keys::{self, NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::state::model::Object;
 use crate::state::rules::Switches;
-use crate::state::rules::rows::{Inspected, meets_checks};
+use crate::state::rules::rows::{Inspected, comes_under_new_checks};
 
 impl Scope<'_> {
     /// Returns the findings on all rows of a table, if a move to a namespace needs any.
@@ -34,7 +34,7 @@ impl Scope<'_> {
         let [left, switches] = [from, to].map(|at| Switches::of(self.store, warehouse, at));
         let own = keys::definition(self.store, table).properties;
         // Go on only if the new database brings a check of rows that the old one does not.
-        if !meets_checks(table, &own, [&left, &switches]) {
+        if !comes_under_new_checks(table, &own, [&left, &switches]) {
             return Ok(None);
         }
 

@@ -18,7 +18,8 @@ use crate::state::model::{Namespace, Warehouse};
 
 /// The property of a namespace that names its folder.
 pub const LOCATION: &str = "location";
-/// The number of earlier folders that a database keeps. Its tables own theirs themselves.
+/// The number of earlier folders that a database keeps. To forget an older one is safe, because the
+/// tables in that folder have entries of their own in `OWNERS`.
 const EARLIER_MAX: usize = 16;
 /// The number of other names that are tried if the default folder of a database is taken.
 const ATTEMPTS_MAX: u64 = 16;
@@ -113,9 +114,10 @@ pub fn obstacle(
     }
 
     // The folder may not be a table's or lie in one. Tables inside the folder are no obstacle: they
-    // keep their own folders.
+    // keep their own folders. With the slash, `around` also finds the owners of `url` itself.
     let inside = format!("{url}/");
-    // The search outwards stops at the floor.
+    // A path that covers a whole database is no table's own. So paths count only below the folder
+    // of the enclosing database, or else below the warehouse. Locations have no such limit.
     let floor = outer.map_or(&*warehouse.location, |(url, _)| url);
     let locations = super::around(store, Part::Locations, &inside, "");
     let paths = super::around(store, Part::Paths, &inside, floor);
@@ -147,7 +149,7 @@ pub fn choose(
         .find(|url| obstacle(store, warehouse, namespace, url).is_none())
 }
 
-/// Gives a folder to a database.
+/// Gives a folder to a database. `is_checked` records that the catalog has verified the folder.
 pub fn assign(store: &mut dyn WriteStore, namespace: &Namespace, url: &str, is_checked: bool) {
     let (warehouse, holder) = (namespace.warehouse, Holder::Database);
     let owner = OWNERS.get(store, &namespace.id);

@@ -57,7 +57,11 @@ codec!(struct Inspected { version, findings });
 /// Returns whether a table with its `own` properties comes under a new check of rows when it moves
 /// from `left` to `to`. A check is new even if the table or its old database has an equal one,
 /// because that check may have been set after the rows were written.
-pub fn meets_checks(table: &Object, own: &Properties, [left, to]: [&Switches<'_>; 2]) -> bool {
+pub fn comes_under_new_checks(
+    table: &Object,
+    own: &Properties,
+    [left, to]: [&Switches<'_>; 2],
+) -> bool {
     let is_met = |rule: &FullRule| {
         let place = to.origin(rule.property);
         rule.value_for(to, own).is_some() && place.is_some() && place != left.origin(rule.property)

@@ -2,7 +2,8 @@
 //!
 //! They are part of the [JSON for rules](super). `fields` is the schema as a flat list, in which a
 //! nested field has a path such as `address.city`. `partition` and `order` name their sources by
-//! these paths. A member that is unknown or too large is left out.
+//! these paths. A member that is unknown or too large is left out, and a source whose path is
+//! unknown is empty.
 //!
 //! A *side* is the table before or after the change. Its `Structure` has the JSON of its schema,
 //! partition spec and sort order. A `Part` is the element of a list, or the key or value of a map.
