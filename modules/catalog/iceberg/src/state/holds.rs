@@ -132,7 +132,7 @@ pub struct Observed {
     /// The ways to reach the storage that the creator of a table asks for. `None` unless the
     /// creator asks for remote signing.
     pub(crate) asked: Option<Ways>,
-    /// What the evaluation has found out about the rows of a table that moves to a place with other
+    /// The findings of the evaluation on the rows of a table that moves to a place with other
     /// commit rules.
     pub(crate) inspected: Option<Inspected>,
 }

@@ -181,7 +181,7 @@ impl Codec for Definition {
     }
 }
 
-/// What the catalog remembers of the last commits to a table or view, and of its current document.
+/// The record of the last commits to a table or view, and of its current document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Recent {
     /// The digests of the last commit requests, the oldest first. The catalog recognises by them a

@@ -30,7 +30,7 @@ use crate::state::removal;
 /// folder that a table got under an earlier release has no entry, so [`of`] guesses its sharing.
 pub const FOLDER_SHARINGS: Table<u64, BTreeMap<String, Sharing>> = Table::new(tag::TENURES);
 
-/// Whether other programs may have files in a folder, and so what a cleanup may delete there.
+/// Says whether other programs may have files in a folder, and so what a cleanup may delete there.
 ///
 /// A folder that may have had files when the table got it is `Shared` or `Foreign`. The privileges
 /// of the user who gave the folder to the table decide which. An administrator can change the

@@ -90,7 +90,7 @@ pub struct Control {
     pub is_paused: bool,
     /// The highest number of a task.
     pub last_task: u64,
-    /// How many scheduled tasks (`.0`) and ordered tasks (`.1`) have ended. Each count is the next
+    /// The counts of ended scheduled tasks (`.0`) and ordered tasks (`.1`). Each count is the next
     /// sequence number in its list in [`ENDED`].
     pub ended: (u64, u64),
 }
