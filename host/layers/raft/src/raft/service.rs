@@ -261,6 +261,15 @@ impl Votes for Service {
     }
 }
 
+/// Starts the look for a crash of the leader when its stream of entries is dropped.
+struct StreamEndWatch(Arc<Lease>);
+
+impl Drop for StreamEndWatch {
+    fn drop(&mut self) {
+        self.0.stream_ended.notify_one();
+    }
+}
+
 #[tonic::async_trait]
 impl Peer for Service {
     type AppendStream = Replies<AppendReply>;
@@ -286,9 +295,11 @@ impl Peer for Service {
                 .map_err(|status| crate::logging::debug!(%status, "an append stream ended"))
                 .ok()
         });
-        let lease = Arc::clone(&self.lease);
+        // openraft drops the requests after the last one, or unread if the broken connection drops
+        // the replies first. So only the drop tells of each end of the stream.
+        let watch = StreamEndWatch(Arc::clone(&self.lease));
         let end = stream::poll_fn(move |_| {
-            lease.stream_ended.notify_one();
+            let _lives_with_the_requests = &watch;
             Poll::Ready(None)
         });
         let replies = self.raft.stream_append(requests.chain(end));
