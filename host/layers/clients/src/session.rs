@@ -107,7 +107,7 @@ pub use show::filtered;
 pub use steps::{FollowUp, Step, Steps};
 pub use tally::Counted;
 use tokio_util::sync::CancellationToken;
-use variables::Values;
+use variables::{SessionValues, Values};
 
 use crate::access::Authenticated;
 use crate::query::{self, Held, Memory};
@@ -136,7 +136,7 @@ pub struct Session {
     answer_held: Held,
     identity: Identity,
     database: Option<String>,
-    values: Values,
+    values: SessionValues,
     user_values: Values,
     last_lsn: u64,
     /// The value of `last_lsn` when the variable of the same name was set.
@@ -167,7 +167,7 @@ impl Session {
         let memory =
             clients.part("memory that a session can have", SESSION_BYTES_MAX, SESSION_BYTES_FREE);
         Self {
-            values: sessions.globals(),
+            values: SessionValues::new(sessions.globals()),
             sessions,
             entry,
             user_values_held: Held::none(&memory),
@@ -257,7 +257,7 @@ impl Session {
     /// the user, the database and the greatest LSN.
     pub fn reset(&mut self) {
         self.identity.reset();
-        self.values = self.sessions.globals();
+        self.values = SessionValues::new(self.sessions.globals());
         self.user_values = Values::default();
         self.user_values_held = Held::none(&self.memory);
         self.transaction = Transaction::default();
@@ -275,7 +275,7 @@ impl Session {
     /// and after each [`reset`](Self::reset).
     pub fn make_interactive(&mut self) {
         self.interactive = true;
-        let timeout = variables::unsigned(&self.values, "interactive_timeout");
+        let timeout = self.values.unsigned("interactive_timeout");
         self.store("wait_timeout", signed(timeout));
     }
 
@@ -308,17 +308,17 @@ impl Session {
 
     /// Returns how long the client may be idle.
     pub fn idle_timeout(&self) -> Duration {
-        Duration::from_secs(variables::unsigned(&self.values, "wait_timeout"))
+        Duration::from_secs(self.values.unsigned("wait_timeout"))
     }
 
     /// Returns how long the client may take to send a part of a request.
     pub fn read_timeout(&self) -> Duration {
-        Duration::from_secs(variables::unsigned(&self.values, "net_read_timeout"))
+        Duration::from_secs(self.values.unsigned("net_read_timeout"))
     }
 
     /// Returns how long the client may take to accept a part of an answer.
     pub fn write_timeout(&self) -> Duration {
-        Duration::from_secs(variables::unsigned(&self.values, "net_write_timeout"))
+        Duration::from_secs(self.values.unsigned("net_write_timeout"))
     }
 
     /// Returns `@@autocommit`.
@@ -367,9 +367,7 @@ impl Session {
     }
 
     fn store(&mut self, name: &'static str, value: Value) {
-        if self.values.get(name) != Some(&value) {
-            Arc::make_mut(&mut self.values).insert(name.to_owned(), value);
-        }
+        self.values.set(name, value);
     }
 
     /// Applies the LSN and the session changes of an answer.
@@ -391,9 +389,8 @@ impl Session {
     }
 
     /// Looks up the user and its roles in the accounts that this frontend has applied, before a
-    /// statement. The session ends if the user was dropped. Also updates `@@last_lsn`: the first
-    /// change copies all variables, and the session of a gRPC request mostly ends before a second
-    /// statement could read them.
+    /// statement. The session ends if the user was dropped. Also updates `@@last_lsn`: the session
+    /// of a gRPC request mostly ends before a second statement could read it.
     fn refresh_user(&mut self) -> Result<(), Failure> {
         if self.stored_lsn != self.last_lsn {
             self.store_lsn();
@@ -403,14 +400,14 @@ impl Session {
 
     /// Returns the name of the module that the client has chosen, if it has.
     fn module(&self) -> Option<&str> {
-        Some(variables::text(&self.values, "module")).filter(|name| !name.is_empty())
+        Some(self.values.text("module")).filter(|name| !name.is_empty())
     }
 
     fn consistency(&self) -> Consistency {
-        match variables::text(&self.values, "read_consistency") {
+        match self.values.text("read_consistency") {
             "linearizable" => Consistency::Linearizable,
             "bounded" => {
-                let staleness_ms = variables::unsigned(&self.values, "max_staleness_ms");
+                let staleness_ms = self.values.unsigned("max_staleness_ms");
                 Consistency::Bounded { max_staleness: Duration::from_millis(staleness_ms) }
             }
             "any" => Consistency::Any,
@@ -430,9 +427,15 @@ impl Session {
             deadline: running.deadline,
             cancel: running.cancel.clone(),
         };
-        let wanted = variables::text(&self.values, "wait_lsn").parse();
+        let wanted = self.values.text("wait_lsn").parse();
         context.wait_for(wanted.unwrap_or_default(), self.sessions.settings().generation);
         context
+    }
+
+    /// Returns the context of a query.
+    fn own_scope(&mut self) -> query::Scope {
+        let values = self.values.all();
+        self.scope(&values, &self.user_values)
     }
 
     /// Returns the context of a query, with the given variables instead of the session's own.

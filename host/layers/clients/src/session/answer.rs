@@ -49,7 +49,7 @@ impl Session {
             }
             SessionStatement::ShowVariables { scope, filter } => {
                 let globals = self.sessions.globals();
-                show::variables(scope, &self.values, &globals, filter.as_ref())
+                show::variables(scope, &self.values.all(), &globals, filter.as_ref())
             }
             SessionStatement::ShowStatus { filter, .. } => {
                 show::status(self.sessions.status(&self.cipher), filter.as_ref())

@@ -16,7 +16,7 @@ use crate::session::diagnostics::shortened;
 use crate::session::running::{Effect, Running};
 use crate::session::trace::{Trace, of_statement};
 use crate::session::{
-    Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed, variables,
+    Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed,
 };
 
 /// A parsed statement.
@@ -259,7 +259,7 @@ impl Session {
         self.store("error_count", signed(self.diagnostics.error_count()));
     }
 
-    fn parse(&self, sql: &str) -> Result<Parsed, Failure> {
+    fn parse(&mut self, sql: &str) -> Result<Parsed, Failure> {
         if sql.len() > TEXT_BYTES_MAX {
             let reason = format!("a statement has at most {TEXT_BYTES_MAX} bytes");
             return Err(Failure::of(errors::TOO_LARGE, reason));
@@ -297,19 +297,16 @@ impl Session {
                 Statement::Account(statement)
             }
             Some(HostStatement::Module(statement)) => Statement::Lifecycle(statement),
-            None if is_query(sql) => {
-                let scope = self.scope(&self.values, &self.user_values);
-                Statement::Select(scope, sql.to_owned())
-            }
+            None if is_query(sql) => Statement::Select(self.own_scope(), sql.to_owned()),
             None => Statement::Module(Request::Text(sql.to_owned())),
         }))
     }
 
     /// Records that a statement runs, and begins its time limit.
     pub(super) fn begin(&self, sql: &str, is_query: bool) -> Running {
-        let seconds = variables::unsigned(&self.values, "query_timeout");
+        let seconds = self.values.unsigned("query_timeout");
         let mut timeout = Duration::from_secs(seconds);
-        let limit_ms = variables::unsigned(&self.values, "max_execution_time");
+        let limit_ms = self.values.unsigned("max_execution_time");
         if is_query && limit_ms > 0 {
             timeout = timeout.min(Duration::from_millis(limit_ms));
         }
@@ -370,13 +367,13 @@ impl Session {
         let Answer { mut reply, lsn, .. } = answer.map_err(|failure| steps.explain(failure))?;
         match &mut reply.body {
             Body::Rows(rows) if is_query => {
-                let limit = variables::unsigned(&self.values, "sql_select_limit");
+                let limit = self.values.unsigned("sql_select_limit");
                 rows.rows.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
             }
             // Convert timestamps to the time zone of the session, and to text as in StarRocks. For
             // queries, the backend has already converted them.
             Body::Rows(rows) => {
-                let zone = variables::text(&self.values, "time_zone");
+                let zone = self.values.text("time_zone");
                 Zone::or_utc(zone).localise(rows, ColumnType::Text);
             }
             _ => {}

@@ -102,8 +102,8 @@ impl Session {
         let nulls = vec!["NULL".to_owned(); count];
         let text = bind(sql, &nulls).map_err(syntax)?;
         let running = self.begin(&redacted(sql), true);
+        let scope = self.own_scope();
         let backend = self.sessions.backend();
-        let scope = self.scope(&self.values, &self.user_values);
         let columns = backend.describe(self.context(&running), scope, text);
         Ok((parameters, running.wait(Effect::None, columns).await?))
     }

@@ -9,7 +9,7 @@ use quorate_wire::{Body, ErrorCode, Failure, Reply, Value, Warning, errors};
 use crate::query;
 use crate::session::running::{Effect, Running};
 use crate::session::variables::{
-    Access, COLLATIONS, Charset, Values, Variable, charset, collation, setting, text, unset,
+    Access, COLLATIONS, Charset, SessionValues, Values, Variable, charset, collation, setting, text, unset,
     variable,
 };
 use crate::session::{Session, Statement, StatementContext, unsupported};
@@ -113,12 +113,11 @@ impl Session {
     /// unknown numbers.
     pub fn set_collation(&mut self, id: u16) {
         let collated = COLLATIONS.iter().find(|known| known.id == i64::from(id));
+        let is_foreign = |name| charset(name).is_ok_and(|set| !set.utf8);
+        let Some(collated) = collated.filter(|it| is_foreign(it.charset)) else { return };
         let mut draft = self.draft();
-        if let Some(collated) = collated
-            && charset(collated.charset).is_ok_and(|set| !set.utf8)
-            && draft.names(Some(collated.charset), Some(collated.name)).is_ok()
-        {
-            self.values = draft.values;
+        if draft.names(Some(collated.charset), Some(collated.name)).is_ok() {
+            self.values = SessionValues::new(draft.values);
             self.diagnostics.record(&Ok(Reply { warnings: draft.warnings, ..Reply::done() }));
         }
     }
@@ -129,14 +128,32 @@ impl Session {
     /// 1032 if the module is not active, 5203 if the user may not use it.
     pub async fn choose_module(&mut self, name: &str) -> Result<(), Failure> {
         self.refresh_user()?;
-        let (mut draft, running) = (self.draft(), self.begin("SET module", false));
-        draft.assign(Scope::Session, "module", Some(name.into()))?;
-        self.commit(draft, &running).await.map(drop)
+        let running = self.begin("SET module", false);
+
+        // A draft would copy all variables, and each request over gRPC may choose a module.
+        variable("module").expect("the table has this variable").accept(&name.into())?;
+        let name = name.to_ascii_lowercase();
+        let lsn = self.check_choice(&name, &running).await?;
+        self.store("module", name.into());
+        self.take_over(lsn, &[]);
+        Ok(())
     }
 
-    fn draft(&self) -> Draft {
+    /// Checks that the user may change to this module. Returns the LSN of the state that was read,
+    /// or 0 if there is nothing to check.
+    async fn check_choice(&self, module: &str, running: &Running) -> Result<u64, Failure> {
+        if module.is_empty() || Some(module) == self.module() {
+            return Ok(0);
+        }
+        let context = StatementContext { module: Some(module.to_owned()), ..self.context(running) };
+        let backend = self.sessions.backend();
+        let checked = backend.execute(context, Statement::CheckChoice);
+        Ok(running.wait(Effect::None, checked).await?.lsn)
+    }
+
+    fn draft(&mut self) -> Draft {
         Draft {
-            values: Arc::clone(&self.values),
+            values: self.values.all(),
             user_values: Arc::clone(&self.user_values),
             defaults: self.sessions.globals(),
             globals: BTreeMap::new(),
@@ -146,15 +163,10 @@ impl Session {
 
     /// Puts the changes in force. Global ones come first, because the cluster may refuse them.
     async fn commit(&mut self, mut draft: Draft, running: &Running) -> Result<Reply, Failure> {
-        let mut lsn = 0;
-        let module = text(&draft.values, "module");
-        if !module.is_empty() && Some(module) != self.module() {
-            let module = module.to_ascii_lowercase();
-            draft.store("module", module.as_str().into());
-            let context = StatementContext { module: Some(module), ..self.context(running) };
-            let backend = self.sessions.backend();
-            let checked = backend.execute(context, Statement::CheckChoice);
-            lsn = running.wait(Effect::None, checked).await?.lsn;
+        let module = text(&draft.values, "module").to_ascii_lowercase();
+        let mut lsn = self.check_choice(&module, running).await?;
+        if module != text(&draft.values, "module") {
+            draft.store("module", module.into());
         }
         if !draft.globals.is_empty() {
             let settings = draft.globals.iter().map(|(name, value)| setting(name, value));
@@ -163,7 +175,7 @@ impl Session {
             let answer = backend.execute(self.context(running), set);
             lsn = running.wait(Effect::Possible, answer).await?.lsn;
         }
-        self.values = draft.values;
+        self.values = SessionValues::new(draft.values);
         self.user_values = draft.user_values;
         self.take_over(lsn, &[]);
         Ok(Reply { warnings: draft.warnings, ..Reply::done() })

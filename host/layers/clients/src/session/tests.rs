@@ -124,7 +124,7 @@ async fn a_set_that_fails_changes_nothing() {
     assert_eq!(code(&mut session, sql).await, 1231);
     assert_eq!(shown(&mut session, "sql_mode").await, "ONLY_FULL_GROUP_BY");
     assert!(session.user_values.is_empty());
-    assert_eq!(variables::unsigned(&sessions.globals(), "wait_timeout"), 28800);
+    assert_eq!(sessions.globals()["wait_timeout"], Value::Int(28800));
 }
 
 #[tokio::test(start_paused = true)]
@@ -229,11 +229,14 @@ async fn the_wanted_consistency_reaches_the_backend() {
 }
 
 #[tokio::test]
-async fn a_request_with_the_default_options_does_not_copy_the_variables() {
+async fn a_request_with_options_and_a_module_does_not_copy_the_variables() {
     let (_, sessions, mut session) = session();
-    session.set_options(Consistency::Session, Duration::from_secs(300), LogPosition::default());
+    session.set_options(Consistency::Any, Duration::from_secs(7), LogPosition::default());
+    session.choose_module("Bank").await.unwrap();
     session.execute("SHOW FRONTENDS").await.unwrap();
-    assert!(Arc::ptr_eq(&session.values, &sessions.globals()));
+    assert!(session.values.shares(&sessions.globals()));
+    assert_eq!(shown(&mut session, "module").await, "bank");
+    assert_eq!(shown(&mut session, "query_timeout").await, "7");
 }
 
 #[tokio::test]

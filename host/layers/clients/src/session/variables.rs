@@ -1,12 +1,12 @@
 //! System variables, as used by `SET`, `SHOW VARIABLES` and `@@name`.
 //!
-//! The frontend has a map of the global values, and each session has a map of its own. A session
-//! starts with the global map and copies it on the first change. `table` and `starrocks` define the
-//! variables and the values that they accept. `replicated` stores global values for all frontends.
-//! An on-off variable is stored as 0 or 1.
+//! The frontend has a map of the global values, and each session starts with that map
+//! (`of_session`). `table` and `starrocks` define the variables and the values that they accept.
+//! `replicated` stores global values for all frontends. An on-off variable is stored as 0 or 1.
 
 mod charset;
 mod mode;
+mod of_session;
 mod replicated;
 mod starrocks;
 mod table;
@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(super) use charset::{CHARSETS, COLLATIONS, Charset, charset, collation};
+pub(super) use of_session::SessionValues;
 use quorate_wire::{Failure, Value, Warning, errors};
 pub(super) use replicated::{replicated, setting};
 use table::VARIABLES;
@@ -56,8 +57,8 @@ pub(super) fn defaults() -> BTreeMap<String, Value> {
 
 /// Returns the value of a variable as an unsigned number. Returns 0 if it is not a number or is
 /// negative.
-pub(super) fn unsigned(values: &Values, name: &str) -> u64 {
-    match values.get(name) {
+fn as_unsigned(value: Option<&Value>) -> u64 {
+    match value {
         Some(Value::Int(value)) => u64::try_from(*value).unwrap_or(0),
         Some(Value::UInt(value)) => *value,
         _ => 0,
@@ -66,7 +67,11 @@ pub(super) fn unsigned(values: &Values, name: &str) -> u64 {
 
 /// Returns the value of a variable if it is text, or else an empty string.
 pub(super) fn text<'a>(values: &'a Values, name: &str) -> &'a str {
-    match values.get(name) {
+    as_text(values.get(name))
+}
+
+fn as_text(value: Option<&Value>) -> &str {
+    match value {
         Some(Value::Text(value)) => value,
         _ => "",
     }
