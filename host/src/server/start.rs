@@ -427,6 +427,7 @@ fn open_databases(
     let log = Log::open(device, LogOptions::default())?;
     let (state, reserve) = (state?, Arc::clone(&disk));
     state.on_lack_of_room(move || reserve.make_room());
+    state.limit_row_cache(config.row_cache_bytes);
     Ok((disk, log, Arc::new(state)))
 }
 

@@ -160,6 +160,9 @@ pub struct Config {
     pub client_mem_limit: usize,
     /// The memory for documents of modules that were read or written, in bytes. Default 64 MiB.
     pub document_cache_bytes: u64,
+    /// The memory for rows of the state that were read lately, in bytes. Default 256 MiB.
+    #[doc(hidden)]
+    pub row_cache_bytes: usize,
     /// A file with keys and endpoints of object stores, as lines `NAME=value`. It overrides the
     /// environment and is read again when it changes. Default: none.
     pub storage_keys_file: Option<PathBuf>,
@@ -337,6 +340,7 @@ impl Config {
             query_mem_limit: get("query_mem_limit").parsed("a number of bytes")?,
             client_mem_limit: get("client_mem_limit").parsed("a number of bytes")?,
             document_cache_bytes: get("document_cache_bytes").parsed("a number of bytes")?,
+            row_cache_bytes: get("row_cache_bytes").parsed("a number of bytes")?,
             storage_keys_file: get("storage_keys_file").path(),
             storage_keys_from_metadata: get("storage_keys_from_metadata")
                 .parsed("true or false")?,

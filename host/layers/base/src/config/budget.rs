@@ -36,11 +36,12 @@ const DISK_SHARES: [Share; 4] = [
     Share { key: "snapshot_log_bytes", divisor: 32 },
     Share { key: "ballast_bytes", divisor: 32 },
 ];
-const MEMORY_SHARES: [Share; 4] = [
+const MEMORY_SHARES: [Share; 5] = [
     Share { key: "client_mem_limit", divisor: 2 },
     Share { key: "query_mem_limit", divisor: 4 },
     Share { key: "lake_worker_mem_limit", divisor: 4 },
     Share { key: "document_cache_bytes", divisor: 16 },
+    Share { key: "row_cache_bytes", divisor: 16 },
 ];
 
 /// A limit of the machine.
@@ -74,9 +75,9 @@ impl Budget {
             .memory
             .map(|limit| limit.value.saturating_sub(OWN_MEMORY_BYTES).max(SHARED_MEMORY_BYTES_MIN));
         let mut fitted = settings.clone();
-        for (bytes, shares) in [(disk, DISK_SHARES), (memory, MEMORY_SHARES)] {
+        for (bytes, shares) in [(disk, &DISK_SHARES[..]), (memory, &MEMORY_SHARES[..])] {
             let Some(bytes) = bytes else { continue };
-            for Share { key, divisor } in shares {
+            for &Share { key, divisor } in shares {
                 let default: u64 = keys::find(key).default.parse().expect("it is a size");
                 let share = bytes / divisor / MIB * MIB;
                 if !is_set(settings, key) && share < default {
@@ -172,8 +173,8 @@ impl Config {
     pub fn memory_excess(&self) -> Option<String> {
         let Limit { value, name } = self.budget.memory?;
         let worker = if self.lake_worker.is_on { self.lake_worker.mem_limit } else { 0 };
-        let parts =
-            [OWN_MEMORY_BYTES, self.client_mem_limit as u64, self.document_cache_bytes, worker];
+        let (clients, rows) = (self.client_mem_limit as u64, self.row_cache_bytes as u64);
+        let parts = [OWN_MEMORY_BYTES, clients, self.document_cache_bytes, rows, worker];
         let needed = parts.into_iter().fold(0, u64::saturating_add);
         (needed > value).then(|| {
             format!(

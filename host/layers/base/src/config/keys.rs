@@ -151,6 +151,7 @@ pub const KEYS: &[Key] = &[
         "67108864",
         "memory for external files of modules, in bytes",
     ),
+    start(Long, "row_cache_bytes", "268435456", "memory for rows that were read lately, in bytes"),
     start(Text, "storage_keys_file", "", "file with keys of object stores, such as AWS_REGION=.."),
     start(
         Flag,

@@ -141,6 +141,18 @@ impl StateDirectories {
         self.room_maker.set(make_room);
     }
 
+    /// Sets the memory for rows that were read lately, in bytes, also for each later database.
+    #[doc(hidden)]
+    pub fn limit_row_cache(&self, bytes: usize) {
+        self.current.load().row_cache().limit_to(bytes);
+    }
+
+    /// Lets a database take the place of the present one, with a row cache of the same size.
+    fn put_in_force(&self, state: RocksState) {
+        state.row_cache().limit_to(self.current.load().row_cache().bytes_max());
+        self.current.swap(Arc::new(state)).retire();
+    }
+
     /// Calls `read` with the state in force, which stays open until `read` returns.
     pub(in crate::storage) fn with_current<T>(&self, read: impl FnOnce(&RocksState) -> T) -> T {
         read(&self.current.load_full())
@@ -179,7 +191,7 @@ impl StateDirectories {
         crash_point("install-committed");
         *highest_number = staged.number.max(*highest_number);
         *self.unflushed.lock() = UnflushedChanges::default();
-        self.current.swap(Arc::new(state)).retire();
+        self.put_in_force(state);
         Ok(())
     }
 
@@ -202,7 +214,7 @@ impl StateDirectories {
         // After a failure `current` may name the new folder, which no later attempt may remove.
         *highest_number = number;
         self.point_at(number)?;
-        self.current.swap(Arc::new(successor)).retire();
+        self.put_in_force(successor);
         Ok(())
     }
 

@@ -146,6 +146,11 @@ impl RocksState {
         self
     }
 
+    /// Returns the cache of the rows that were read lately.
+    pub(super) fn row_cache(&self) -> &RowCache {
+        &self.rows
+    }
+
     /// Makes the directory be removed once the store and all its views are dropped.
     pub(in crate::storage) fn retire(&self) {
         self.database.retire();

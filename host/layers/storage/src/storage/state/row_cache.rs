@@ -24,7 +24,8 @@ use crate::types::{Range, Scan, Writes};
 
 /// The number of parts, each with a lock. So readers rarely wait for each other.
 const PARTS: usize = 16;
-/// Maximum size of the rows in one part, in bytes. When there are more, the oldest are forgotten.
+/// Maximum size of the rows in one part, in bytes, unless [`RowCache::limit_to`] sets another. When
+/// there are more, the oldest are forgotten.
 const PART_BYTES_MAX: usize = 1 << 20;
 /// Maximum size of one row. Few larger ones would take the place of very many others.
 const ROW_BYTES_MAX: usize = PART_BYTES_MAX / 16;
@@ -50,12 +51,18 @@ pub(super) struct Committing<'a> {
     _alone: MutexGuard<'a, ()>,
 }
 
-#[derive(Default)]
 struct Part {
     rows: HashMap<Bytes, Row>,
     /// The keys in the order in which they were added.
     order: VecDeque<Bytes>,
     bytes: usize,
+    bytes_max: usize,
+}
+
+impl Default for Part {
+    fn default() -> Self {
+        Self { rows: HashMap::new(), order: VecDeque::new(), bytes: 0, bytes_max: PART_BYTES_MAX }
+    }
 }
 
 struct Row {
@@ -72,6 +79,20 @@ impl Row {
 }
 
 impl RowCache {
+    /// Sets the maximum size of all rows, in bytes.
+    pub fn limit_to(&self, bytes: usize) {
+        for part in &self.parts {
+            let mut part = part.lock();
+            part.bytes_max = bytes / PARTS;
+            part.forget_oldest();
+        }
+    }
+
+    /// Returns the maximum size of all rows, in bytes.
+    pub fn bytes_max(&self) -> usize {
+        self.parts.iter().map(|part| part.lock().bytes_max).sum()
+    }
+
     /// Returns the number of the last commit that the database has. Ask before taking a snapshot.
     pub fn last_commit(&self) -> u64 {
         self.ended.load(Ordering::Acquire)
@@ -189,7 +210,7 @@ impl Part {
     }
 
     fn forget_oldest(&mut self) {
-        while self.bytes > PART_BYTES_MAX
+        while self.bytes > self.bytes_max
             && let Some(oldest) = self.order.pop_front()
         {
             self.bytes -= self.rows.remove(&oldest).map_or(0, |row| row.bytes(&oldest));
@@ -262,6 +283,21 @@ mod tests {
         drop(cache.begin_removal(b"l", b"z"));
         assert_eq!(cache.scan(&range, 9, usize::MAX, 1), None);
         assert!(!is_known_with(vec![0; ROW_BYTES_MAX].into(), 1));
+    }
+
+    #[test]
+    fn a_larger_cache_keeps_a_hundred_thousand_small_rows_and_an_empty_one_none() {
+        let kept = |cache: &RowCache| {
+            let keys = || (0..100_000_u32).map(u32::to_be_bytes);
+            keys().for_each(|key| cache.add(&key, Some(&VALUE), 0));
+            keys().filter(|key| cache.get(key, 0).is_some()).count()
+        };
+        let cache = RowCache::default();
+        assert!(kept(&cache) < 90_000);
+        cache.limit_to(32 << 20);
+        assert_eq!(kept(&cache), 100_000);
+        cache.limit_to(0);
+        assert_eq!(kept(&cache), 0);
     }
 
     #[test]
