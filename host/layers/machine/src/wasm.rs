@@ -71,6 +71,8 @@ pub use abi::{ClientSession, Request, Verdict};
 pub use accounts::{AccountLookup, CallAccounts};
 pub use artefact::attach_artefacts;
 use artefact::limit::{Cache, CacheLimits};
+#[doc(hidden)]
+pub use call::EvaluationNotes;
 pub use call::{Effects, EntryContext, Event, JobChange};
 pub use call_error::{Fault, ReadError};
 use compiler::start_compiler;

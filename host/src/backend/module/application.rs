@@ -7,6 +7,7 @@ use quorate_wire::{Body, Codec, Failure, HttpAnswer, HttpRequest, Reply, errors}
 use tokio::time::{Instant, sleep};
 
 use super::Services;
+use super::counted::called;
 use super::stages::PendingCommand;
 use crate::backend::choice::chosen;
 use crate::session::{Answer, Request, StatementContext};
@@ -62,9 +63,16 @@ fn without_quotes(
 
 impl Services {
     /// Returns whether the chosen module has an interface for applications.
-    pub(super) fn has_api(&self, context: &StatementContext) -> bool {
+    fn has_api(&self, context: &StatementContext) -> bool {
         let view = self.cluster.machine().view();
         view.module(context.module.as_deref()).is_some_and(|active| active.module.api().is_some())
+    }
+
+    /// Returns whether a request names a command, or goes to a module that declares no calls.
+    pub(super) fn may_be_command(&self, context: &StatementContext, request: &Request) -> bool {
+        let view = self.cluster.machine().view();
+        let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
+        api.is_none_or(|api| called(api, request).is_some_and(|call| call.is_command))
     }
 
     /// Returns the key of a request, if the chosen module asks the host to honour it.

@@ -62,7 +62,7 @@ impl Drop for CountedRequest {
 }
 
 /// Returns the call of a service that a request names. Only SQL ignores the case of the name.
-fn called<'a>(api: &'a Api, request: &Request) -> Option<&'a Call> {
+pub(super) fn called<'a>(api: &'a Api, request: &Request) -> Option<&'a Call> {
     match request {
         Request::Text(text) => {
             let name = quorate_sql::called_name(text)?;

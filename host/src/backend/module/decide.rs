@@ -18,7 +18,9 @@ use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
 use crate::types::{Caller, Cancel, Level, ModuleDigest, Room};
-use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, Then};
+use crate::wasm::{
+    Asked, ClientSession, Document, Evaluation, EvaluationNotes, Given, ReadError, Then,
+};
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
 const ROUNDS_MAX: usize = 8;
@@ -73,7 +75,7 @@ pub struct Evaluated {
     asked: Asked,
     reading: Reading,
     work: u64,
-    room: Option<Room>,
+    notes: EvaluationNotes,
     /// The write of exactly the documents in the result, if an earlier call has begun it.
     begun: Option<Tentative>,
 }
@@ -113,6 +115,13 @@ impl Evaluated {
     /// Returns the key whose turn the request must wait for. The result does not count then.
     pub fn wanted_turn(&self) -> Option<Bytes> {
         self.asked.turn.clone()
+    }
+
+    /// Returns whether the module has made a command from the request alone. Any later state would
+    /// have led to the same command.
+    pub fn is_stateless_command(&self) -> bool {
+        let is_command = matches!(self.result, Ok(Evaluation::Command(_)));
+        is_command && self.notes.is_stateless && self.reading.all.is_empty()
     }
 
     /// Returns whether the module has read documents, and wants to write others for a command.
@@ -207,7 +216,7 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, asked, reading, work, room, begun }: Evaluated,
+        Evaluated { view, digest, result, asked, reading, work, notes, begun }: Evaluated,
     ) -> Result<Decided, Failure> {
         let lsn = view.lsn().0;
         let decision = match result {
@@ -261,7 +270,15 @@ impl Services {
         let follow_up = asked.follow_up.filter(|_| !matches!(request, Request::Http(_)));
         // Ordinary requests stay ordinary if one command serves many of them.
         let work = work / (1 + asked.served.len() as u64);
-        Ok(Decided { lsn, digest, decision, follow_up, served: asked.served, work, room })
+        Ok(Decided {
+            lsn,
+            digest,
+            decision,
+            follow_up,
+            served: asked.served,
+            work,
+            room: notes.room,
+        })
     }
 
     /// Calls the module with a view of the state, or with the newest one.
@@ -298,7 +315,7 @@ impl Services {
                 call
             };
             let given = Given { documents: reading.all.clone(), ..turn.clone() };
-            let (mut result, asked, room) = active.module.evaluate_with_room(
+            let (mut result, asked, notes) = active.module.evaluate_with_notes(
                 call(),
                 &session,
                 &request,
@@ -319,7 +336,7 @@ impl Services {
                 }
             }
             let digest = active.digest;
-            Ok(Evaluated { digest, result, asked, view, reading, work, room, begun: None })
+            Ok(Evaluated { digest, result, asked, view, reading, work, notes, begun: None })
         };
         if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX

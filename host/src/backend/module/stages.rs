@@ -142,6 +142,8 @@ pub(super) struct StagedRequest<'a> {
     was_refused_late: bool,
     /// True if the wait at the barrier was put off, so that the state may be too old.
     is_deferred: bool,
+    /// True if the last evaluation has made its command from the request alone.
+    is_stateless: bool,
     /// The key that the module of the last evaluation honours.
     key: Option<IdempotencyKey>,
     /// The document that the last reply has lacked.
@@ -172,6 +174,7 @@ impl<'a> StagedRequest<'a> {
             conflicts: 0,
             was_refused_late: false,
             is_deferred: false,
+            is_stateless: false,
             key: None,
             missing: None,
             follow_up: None,
@@ -225,8 +228,8 @@ impl<'a> StagedRequest<'a> {
                 assert!(!self.is_deferred, "an answer without a command has passed the barrier");
             }
             RequestStage::Propose(command) => assert!(
-                !self.is_deferred || !command.written.documents.is_empty(),
-                "a command without new documents has passed the barrier"
+                !self.is_deferred || self.is_stateless || !command.written.documents.is_empty(),
+                "a command that rests on the state has passed the barrier, or has new documents"
             ),
             _ => {}
         }
@@ -234,8 +237,9 @@ impl<'a> StagedRequest<'a> {
 
     async fn begin(&mut self) -> NextStage {
         let Self { services, context, .. } = *self;
-        // The calls of an application seldom replace documents, so they would be evaluated twice.
-        self.is_deferred = services.barrier.may_defer(context) && !services.has_api(context);
+        // A query needs the barrier, so putting that off would only evaluate the query twice.
+        self.is_deferred =
+            services.barrier.may_defer(context) && services.may_be_command(context, &self.request);
         if !self.is_deferred {
             services.barrier.wait(context).await.map_err(|why| passing(&self.request, why))?;
         }
@@ -257,12 +261,19 @@ impl<'a> StagedRequest<'a> {
         let evaluated = services.evaluate_with_documents(context, &self.request, given).await;
         // The key is looked up afterwards, so that an evaluation which has seen the effect of the
         // first request never answers the second one.
-        self.key = services.idempotency_key(context, &self.request)?;
+        self.key = match services.idempotency_key(context, &self.request) {
+            Err(_) if self.is_deferred => return Ok(RequestStage::Confirm),
+            key => key?,
+        };
+        self.is_stateless = evaluated.as_ref().is_ok_and(Evaluated::is_stateless_command);
         if let Some(key) = &self.key {
-            if self.is_deferred {
+            // An old state may lack the first answer, but then `apply` refuses the command.
+            let first_answer = services.first_answer(context, key);
+            let is_new_command = self.is_stateless && matches!(first_answer, Ok(None));
+            if self.is_deferred && !is_new_command {
                 return Ok(RequestStage::Confirm);
             }
-            if let Some((reply, Lsn(lsn))) = services.first_answer(context, key)? {
+            if let Some((reply, Lsn(lsn))) = first_answer? {
                 return Ok(RequestStage::Reply { reply, lsn });
             }
         }
@@ -277,7 +288,7 @@ impl<'a> StagedRequest<'a> {
             drop((evaluated, self.turn.take()));
             return Ok(RequestStage::Queue { key });
         }
-        if self.is_deferred && !evaluated.replaces_documents() {
+        if self.is_deferred && !self.is_stateless && !evaluated.replaces_documents() {
             return Ok(RequestStage::Confirm);
         }
         Ok(RequestStage::Decide { evaluated, began })

@@ -23,7 +23,8 @@ pub enum Consistency {
     Linearizable,
     /// As `Linearizable`, for a request that may be a change. If its evaluation reads documents and
     /// ends with new documents and a command, the state may be older. `apply` refuses such a
-    /// command if the state no longer names the documents that were read.
+    /// command if the state no longer names the documents that were read. The state may also be
+    /// older for a command whose evaluation has read nothing.
     LinearizableChange,
     /// The state includes the LSN in [`StatementContext::token`], and is at most this old.
     Bounded {

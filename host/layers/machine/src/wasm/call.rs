@@ -1,5 +1,6 @@
 //! The state of one call of a module, which the imports work on.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -58,6 +59,18 @@ pub(super) struct Named {
     pub key: Option<Bytes>,
     /// The effect on a full disk that it has declared for its command.
     pub room: Option<crate::types::Room>,
+    /// True once it has asked for anything that depends on the state.
+    pub has_read_state: Cell<bool>,
+}
+
+/// What the host has learnt about a call of `evaluate`, besides its result and its wishes.
+#[derive(Debug, Clone, Copy, Default)]
+#[doc(hidden)]
+pub struct EvaluationNotes {
+    /// The effect of the command on a full disk. `None` if the module never declares any.
+    pub room: Option<crate::types::Room>,
+    /// True if the call has read nothing of the state, so that its age cannot matter.
+    pub is_stateless: bool,
 }
 
 /// A notification for subscribers of the change feed.
@@ -242,7 +255,16 @@ impl Call {
         (std::mem::take(&mut self.space), std::mem::take(&mut self.effects))
     }
 
+    /// Notes that the result of an evaluation may depend on the state.
+    pub fn note_read(&self) {
+        if let Some(named) = &self.named {
+            named.has_read_state.set(true);
+        }
+    }
+
+    /// Checks that the call may read the state, and notes that it does.
     pub fn may_read(&self) -> Result<(), ImportError> {
+        self.note_read();
         match self.mode {
             Mode::Describe => Err(ImportError::Breach("this function must not touch the store")),
             Mode::Read | Mode::Migrate | Mode::Apply | Mode::Job => Ok(()),

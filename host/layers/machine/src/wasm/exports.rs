@@ -120,7 +120,8 @@ impl Exports {
             NextStep::Reply(packed) => Evaluated::Reply(packed),
             NextStep::Command(command) => Evaluated::Command(command),
         });
-        Ok((answer, Named::default()))
+        // A dialect has imports of its own, which note nothing.
+        Ok((answer, Named { has_read_state: true.into(), ..Named::default() }))
     }
 
     /// Calls `http-failure`. A module without it serves no HTTP, and the client gets the message.

@@ -15,7 +15,7 @@ use quorate_wire::{
 };
 
 use super::abi::{self, CheckPage, ClientSession, RelationPage, Request};
-use super::call::{Call, EntryContext, Mode, Named};
+use super::call::{Call, EntryContext, EvaluationNotes, Mode, Named};
 use super::call_error::{CallError, ReadError};
 use super::description;
 use super::engine::READ_MEMORY_BYTES_MAX;
@@ -116,26 +116,26 @@ impl Module {
         documents: &[Document],
         given: Given,
     ) -> (Result<Evaluation, ReadError>, Asked) {
-        let (result, asked, _) = self.evaluate_with_room(call, session, request, documents, given);
+        let (result, asked, _) = self.evaluate_with_notes(call, session, request, documents, given);
         (result, asked)
     }
 
-    /// Works as [`evaluate_round`](Self::evaluate_round), and also returns the effect of the
-    /// command on a full disk. That is `None` if the module never declares any.
+    /// Works as [`evaluate_round`](Self::evaluate_round), and also returns what the host has
+    /// learnt about the call.
     #[doc(hidden)]
-    pub fn evaluate_with_room(
+    pub fn evaluate_with_notes(
         &self,
         call: ReadCall,
         session: &ClientSession,
         request: &Request,
         documents: &[Document],
         given: Given,
-    ) -> (Result<Evaluation, ReadError>, Asked, Option<Room>) {
+    ) -> (Result<Evaluation, ReadError>, Asked, EvaluationNotes) {
         crate::logging::cost("evaluation");
         if let Code::Native(module) = &self.code {
             let (result, asked) =
                 native::evaluate(module, call, session, request, documents, given);
-            return (result, asked, None);
+            return (result, asked, EvaluationNotes::default());
         }
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
@@ -145,16 +145,19 @@ impl Module {
             exports.evaluate(live, (session, request, &documents[..]), given).map(Ok)
         });
         match ran {
-            Ok((Ok(evaluated), Named { deletions, asked, splices, room, .. })) => {
+            Ok((Ok(evaluated), Named { deletions, asked, splices, room, has_read_state, .. })) => {
                 let evaluation = Evaluation::of((evaluated, deletions), request);
                 let declares_room = self.compiled().is_ok_and(|compiled| compiled.declares_room);
                 let room = declares_room.then(|| room.unwrap_or(Room::Takes));
-                (evaluation.and_then(|evaluation| splices.fill(evaluation)), asked, room)
+                let notes = EvaluationNotes { room, is_stateless: !has_read_state.get() };
+                (evaluation.and_then(|evaluation| splices.fill(evaluation)), asked, notes)
             }
             Ok((Err(refusal), named)) => {
-                (Err(ReadError::Failure(refusal.into())), named.asked, None)
+                let is_stateless = !named.has_read_state.get();
+                let notes = EvaluationNotes { room: None, is_stateless };
+                (Err(ReadError::Failure(refusal.into())), named.asked, notes)
             }
-            Err(error) => (Err(error), Asked::default(), None),
+            Err(error) => (Err(error), Asked::default(), EvaluationNotes::default()),
         }
     }
 

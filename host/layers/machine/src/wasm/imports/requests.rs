@@ -40,5 +40,6 @@ fn lsn_of(cx: Cx<'_>, (generation, lsn): (u64, u64)) -> wasmtime::Result<(Option
 
 fn history(call: &Call) -> Result<&dyn History, ImportError> {
     let breach = ImportError::Breach("only `evaluate`, `relation` and `scan` know positions");
+    call.note_read();
     call.context.history.as_deref().ok_or(breach)
 }

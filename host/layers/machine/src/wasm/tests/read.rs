@@ -181,3 +181,14 @@ fn idle_instances_of_many_modules_leave_a_slot_for_each_call() {
     }
     assert_eq!(ask(&modules[0]), ask(&modules[ALL_IDLE_MAX]));
 }
+
+#[test]
+fn an_evaluation_is_stateless_only_until_it_reads() {
+    let module = module();
+    let is_stateless = |text: &str| {
+        let call = read_call(Arc::new(MapView::default()));
+        let request = Request::Text(text.into());
+        module.evaluate_with_notes(call, &session(), &request, &[], <_>::default()).2.is_stateless
+    };
+    assert_eq!(["Cpa1", "ga", "Cpa1", "f"].map(is_stateless), [true, false, true, true]);
+}
