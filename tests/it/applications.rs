@@ -274,3 +274,28 @@ fn the_log_of_a_module_names_the_call_that_was_refused_or_ended() {
     assert!(texts[0].starts_with("apply reserve: error "), "{texts:?}");
     assert!(texts[1].starts_with("apply fill: "), "{texts:?}");
 }
+
+#[test]
+fn a_released_key_never_runs_again_and_a_later_one_keeps_its_answer() {
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    publish(frontend, modules::SEATS, "1.0.0");
+    let reserve = |key: &str, floor: &str, number| {
+        let client = seats(frontend).with("Idempotency-Key", key).with("Idempotency-Floor", floor);
+        client.call("reserve", &seat(number))
+    };
+    assert_eq!(reserve("job.1", "1", 1).status, 200);
+    let second = reserve("job.2", "1", 2);
+    assert_eq!(reserve("job.3", "2", 3).status, 200);
+    seats(frontend).call("clear", &json!({"show": "aida"}));
+    eventually("the seats are free", || (taken(&seats(frontend)) == json!([])).then_some(()));
+
+    assert_eq!(reserve("job.1", "1", 1).error(), (422, "KEY_REUSED"));
+    assert_eq!(essence(&reserve("job.2", "2", 2)), essence(&second));
+    let without_floor = seats(frontend).with("Idempotency-Key", "job.2").call("reserve", &seat(2));
+    assert_eq!(essence(&without_floor), essence(&second));
+    for (key, floor) in [("job", "1"), ("job.4", "5"), ("job.04", "1"), ("job.4", "soon")] {
+        assert_eq!(reserve(key, floor, 4).error(), (400, "INVALID_ARGUMENT"), "{key} {floor}");
+    }
+    assert_eq!(taken(&seats(frontend)), json!([]));
+}

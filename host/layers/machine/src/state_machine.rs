@@ -99,7 +99,7 @@ pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
 #[doc(hidden)]
 pub use gate::Blocked;
 #[doc(hidden)]
-pub use idempotency::KeptAnswer;
+pub use idempotency::{KeptAnswer, UsedKey};
 pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
 #[doc(hidden)]

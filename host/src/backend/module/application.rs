@@ -11,10 +11,11 @@ use super::counted::called;
 use super::stages::PendingCommand;
 use crate::backend::choice::chosen;
 use crate::session::{Answer, Request, StatementContext};
-use crate::state_machine::{AnsweredCommand, KeptAnswer, MachineView};
+use crate::state_machine::{AnsweredCommand, KeptAnswer, MachineView, UsedKey};
 use crate::types::{EventPosition, IdempotencyKey, Level, Lsn, Outcome};
 
 const HEADER: &str = "idempotency-key";
+const FLOOR_HEADER: &str = "idempotency-floor";
 /// Maximum length of a key, in bytes.
 const KEY_BYTES_MAX: usize = 255;
 /// Pause between two looks at an index that a command waits for.
@@ -35,7 +36,26 @@ fn key_of(request: &HttpRequest) -> Result<Option<IdempotencyKey>, Failure> {
     }
     let target = (request.method.clone(), request.path.clone(), request.query.clone()).pack();
     let hash = blake3::Hasher::new().update(&target).update(&request.body).finalize();
-    Ok(Some(IdempotencyKey { text: text.to_owned(), request: hash.into() }))
+    Ok(Some(IdempotencyKey { text: text.to_owned(), request: hash.into(), floor: None }))
+}
+
+/// Adds the floor of a request to its key. Below level 9 the answers stay, as without a floor.
+fn with_floor(
+    view: &MachineView,
+    request: &HttpRequest,
+    key: IdempotencyKey,
+) -> Result<IdempotencyKey, Failure> {
+    let Some(text) = request.header(FLOOR_HEADER) else { return Ok(key) };
+    match (text.parse::<u64>(), key.client_and_number()) {
+        (Ok(floor), Some((_, number))) if floor <= number => {
+            Ok(IdempotencyKey { floor: (view.level() >= Level::NINTH).then_some(floor), ..key })
+        }
+        _ => {
+            let message = "with an Idempotency-Floor, the Idempotency-Key must end in a dot and a \
+                           number that is at least the floor, as in f81d4fae.17 with the floor 15";
+            Err(Failure::of(errors::INVALID_ARGUMENT, message))
+        }
+    }
 }
 
 /// Reads a key in quotes, as the IETF's draft writes it, as the text within. A key that was stored
@@ -48,7 +68,7 @@ fn without_quotes(
     let inner = key.text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
     let Some(inner) = inner.filter(|_| view.level() >= Level::EIGHTH) else { return Ok(key) };
     let active = chosen(view, &context.caller, context.module.as_deref())?;
-    let kept = view.kept_answer(active.name(), context.caller.id, &key.text);
+    let kept = view.used_key(active.name(), context.caller.id, &key);
     if kept.map_err(|error| Failure::of(errors::OUTCOME_UNKNOWN, error.to_string()))?.is_some() {
         return Ok(key);
     }
@@ -87,10 +107,12 @@ impl Services {
         let Some(api) = api.filter(|api| api.has_idempotency_keys) else { return Ok(None) };
         let request = HttpRequest::unpack(packed)
             .map_err(|error| Failure::of(errors::MALFORMED, error.to_string()))?;
-        match request.path.strip_prefix('/').and_then(|name| api.call(name)) {
-            Some(call) if !call.is_command || request.method != "POST" => Ok(None),
-            _ => key_of(&request)?.map(|key| without_quotes(&view, context, key)).transpose(),
+        let call = request.path.strip_prefix('/').and_then(|name| api.call(name));
+        if call.is_some_and(|call| !call.is_command || request.method != "POST") {
+            return Ok(None);
         }
+        let Some(key) = key_of(&request)? else { return Ok(None) };
+        with_floor(&view, &request, without_quotes(&view, context, key)?).map(Some)
     }
 
     /// Returns the reply that the caller has got for a key, with its LSN.
@@ -105,9 +127,17 @@ impl Services {
         let view = self.cluster.machine().view();
         let active = chosen(&view, &context.caller, context.module.as_deref())?;
         let unreadable = |reason: String| Failure::of(errors::OUTCOME_UNKNOWN, reason);
-        let kept = view.kept_answer(active.name(), context.caller.id, &key.text);
-        let kept = kept.map_err(|error| unreadable(error.to_string()))?;
-        let Some(KeptAnswer { request, lsn, outcome }) = kept else { return Ok(None) };
+        let used = view.used_key(active.name(), context.caller.id, key);
+        let used = used.map_err(|error| unreadable(error.to_string()))?;
+        let KeptAnswer { request, lsn, outcome } = match used {
+            Some(UsedKey::Answered(answer)) => answer,
+            Some(UsedKey::Released) => {
+                let message = "an Idempotency-Floor has released this Idempotency-Key, so this \
+                               request changed nothing. Give each new request a higher number";
+                return Err(Failure::of(errors::KEY_REUSED, message));
+            }
+            None => return Ok(None),
+        };
         if request != key.request {
             let message = "this Idempotency-Key was used for a request with another path or body; \
                            nothing was changed. Make a new key for each request";
@@ -116,7 +146,7 @@ impl Services {
         match outcome {
             Outcome::Applied(packed) => match Reply::unpack(&packed) {
                 Ok(mut reply) => {
-                    let index = view.index_of_key(active.name(), context.caller.id, &key.text, lsn);
+                    let index = view.index_of_key(active.name(), context.caller.id, key, lsn);
                     self.add_command_position(context, &mut reply, lsn, |_| index);
                     Ok(Some((reply, lsn)))
                 }
@@ -153,7 +183,7 @@ impl Services {
             // A repetition gets the same position in this way.
             Some(key) => {
                 let view = machine.view();
-                view.index_of_key(&view.description(command.digest)?.name, user, &key.text, lsn)
+                view.index_of_key(&view.description(command.digest)?.name, user, key, lsn)
             }
             None => machine.command_index(&AnsweredCommand::new(
                 lsn,

@@ -13,6 +13,8 @@ use super::timekeeping::ClockCommand;
 const CLOCK: u8 = 2;
 /// The tag before a [`KeyedCommand`].
 const KEYED: u8 = 3;
+/// The tag before a [`KeyedCommand`] whose key has a floor. The floor comes first.
+const KEYED_WITH_FLOOR: u8 = 4;
 
 /// The twin of [`Command`](super::Command), with the same bytes for an [`Action`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +35,7 @@ pub enum AnyAction {
     Plain(Action),
     /// It needs level 7.
     Clock(ClockCommand),
-    /// It needs level 7, as every module does that asks for keys.
+    /// It needs level 7, as every module does that asks for keys. A floor needs level 9.
     Keyed(KeyedCommand),
 }
 
@@ -44,8 +46,22 @@ pub struct IdempotencyKey {
     pub text: String,
     /// The hash of the request's method, path, query and body.
     pub request: [u8; 32],
+    /// The `Idempotency-Floor` of the request: the client has the answers of all its numbered keys
+    /// below this number.
+    pub floor: Option<u64>,
 }
-codec!(struct IdempotencyKey { text, request });
+codec!(struct IdempotencyKey { text, request, floor });
+
+impl IdempotencyKey {
+    /// Returns the client and the number of a key such as `f81d4fae.17`. Each number has one
+    /// spelling, so that two keys never share an answer.
+    pub fn client_and_number(&self) -> Option<(&str, u64)> {
+        let (client, digits) = self.text.rsplit_once('.')?;
+        let is_plain = digits == "0" || digits.starts_with(|first| matches!(first, '1'..='9'));
+        let number = digits.parse().ok().filter(|_| is_plain && !client.is_empty())?;
+        Some((client, number))
+    }
+}
 
 /// A command of a module that runs only if its user has not used the key before.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,12 +73,34 @@ pub struct KeyedCommand {
     pub digest: ModuleDigest,
     pub payload: Bytes,
 }
-codec!(struct KeyedCommand { key, may_repeat, digest, payload });
 
 impl KeyedCommand {
     /// Returns the command without its key.
     pub fn action(&self) -> Action {
         Action::Module { digest: self.digest, payload: self.payload.clone() }
+    }
+
+    /// Writes the tag and the command. Without a floor, these are the bytes of level 7.
+    fn encode_with_tag(&self, out: &mut Writer) {
+        let Self { key: IdempotencyKey { text, request, floor }, may_repeat, digest, payload } =
+            self;
+        out.byte(if floor.is_some() { KEYED_WITH_FLOOR } else { KEYED });
+        if let Some(floor) = floor {
+            floor.encode(out);
+        }
+        text.encode(out);
+        request.encode(out);
+        may_repeat.encode(out);
+        digest.encode(out);
+        payload.encode(out);
+    }
+
+    fn decode_with_tag(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let floor =
+            if input.byte()? == KEYED_WITH_FLOOR { Some(u64::decode(input)?) } else { None };
+        let (text, request) = Codec::decode(input)?;
+        let (may_repeat, digest, payload) = Codec::decode(input)?;
+        Ok(Self { key: IdempotencyKey { text, request, floor }, may_repeat, digest, payload })
     }
 }
 
@@ -74,17 +112,16 @@ impl Codec for AnyAction {
                 out.byte(CLOCK);
                 command.encode(out);
             }
-            Self::Keyed(command) => {
-                out.byte(KEYED);
-                command.encode(out);
-            }
+            Self::Keyed(command) => command.encode_with_tag(out),
         }
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         match input.rest().first() {
             Some(&CLOCK) => input.byte().and_then(|_| Codec::decode(input)).map(Self::Clock),
-            Some(&KEYED) => input.byte().and_then(|_| Codec::decode(input)).map(Self::Keyed),
+            Some(&(KEYED | KEYED_WITH_FLOOR)) => {
+                KeyedCommand::decode_with_tag(input).map(Self::Keyed)
+            }
             _ => Action::decode(input).map(Self::Plain),
         }
     }
@@ -112,12 +149,34 @@ mod tests {
 
     #[test]
     fn the_bytes_of_a_command_with_a_key_are_fixed() {
-        let key = IdempotencyKey { text: "k".into(), request: [5; 32] };
+        let key = IdempotencyKey { text: "k".into(), request: [5; 32], floor: None };
         let (digest, payload) = (ModuleDigest([7; 32]), Bytes::from_static(b"p"));
         let action = AnyAction::Keyed(KeyedCommand { key, may_repeat: true, digest, payload });
         let bytes = [&b"\x03\x01k"[..], &[5; 32], &[1], &[7; 32], b"\x01p"].concat();
         assert_eq!(action.pack(), bytes);
         assert_eq!(AnyAction::unpack(&bytes), Ok(action));
+    }
+
+    #[test]
+    fn the_bytes_of_a_command_with_a_floor_are_fixed() {
+        let key = IdempotencyKey { text: "c.9".into(), request: [5; 32], floor: Some(8) };
+        let (digest, payload) = (ModuleDigest([7; 32]), Bytes::from_static(b"p"));
+        let action = AnyAction::Keyed(KeyedCommand { key, may_repeat: false, digest, payload });
+        let bytes = [&b"\x04\x08\x03c.9"[..], &[5; 32], &[0], &[7; 32], b"\x01p"].concat();
+        assert_eq!(action.pack(), bytes);
+        assert_eq!(AnyAction::unpack(&bytes), Ok(action));
+    }
+
+    #[test]
+    fn the_number_of_a_key_has_one_spelling() {
+        let number = |text: &str| {
+            let key = IdempotencyKey { text: text.into(), request: [0; 32], floor: None };
+            key.client_and_number().map(|(client, number)| format!("{client} {number}"))
+        };
+        assert_eq!(["a.b.17", "a.0"].map(number), ["a.b 17", "a 0"].map(|it| Some(it.into())));
+        for text in ["17", ".17", "a.", "a.017", "a.+17", "a.1x", "a.18446744073709551616"] {
+            assert_eq!(number(text), None, "{text}");
+        }
     }
 
     #[test]

@@ -1,14 +1,17 @@
 //! The answers that are kept for the idempotency keys of a module's users.
 //!
 //! An answer is written with the writes of its command, so every frontend has both or neither.
-//! Later commands with a key remove old answers, because an idle cluster writes nothing.
+//! Later commands with a key remove old answers, because an idle cluster writes nothing. A client
+//! can also release answers itself: see `numbered`.
+
+mod numbered;
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure, errors, versioned};
 
 use super::{MachineView, keys, rows};
 use crate::types::timekeeping::Timekeeping;
-use crate::types::{IdempotencyKey, KeyedCommand, Lsn, Outcome, Range, ViewError};
+use crate::types::{IdempotencyKey, Lsn, Outcome, Range, ViewError};
 use crate::wasm::{EntryContext, Overlay};
 
 // These limits change outcomes, so they belong to level 7.
@@ -31,6 +34,10 @@ const ANSWERS: u8 = 0;
 const BY_USER: u8 = 1;
 const BY_AGE: u8 = 2;
 const USED_BYTES: u8 = 3;
+const NUMBERED_ANSWERS: u8 = 4;
+const CLIENTS: u8 = 5;
+const CLIENTS_BY_USER: u8 = 6;
+const CLIENTS_BY_AGE: u8 = 7;
 
 /// The first answer to a request with a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,7 +50,16 @@ pub struct KeptAnswer {
 }
 versioned!(struct KeptAnswer { 1 = { request, lsn, outcome } });
 
-/// A key, as the two rows have it that order keys by age.
+/// What a state has for a key that was used.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum UsedKey {
+    Answered(KeptAnswer),
+    /// The key lies below the floor of its client, so the answer is gone.
+    Released,
+}
+
+/// A key or a client, as the two rows have it that order them by age.
 struct Record {
     user: u64,
     key: String,
@@ -66,9 +82,28 @@ impl Layout {
         self.key(ANSWERS, &[&user.to_be_bytes(), key.as_bytes()])
     }
 
-    fn records(&self, Record { user, lsn, index, .. }: &Record) -> [Bytes; 2] {
-        let (lsn, index) = (lsn.0.to_be_bytes(), index.to_be_bytes());
-        [self.key(BY_USER, &[&user.to_be_bytes(), &lsn, &index]), self.key(BY_AGE, &[&lsn, &index])]
+    fn records(&self, record: &Record) -> [Bytes; 2] {
+        self.records_in([BY_USER, BY_AGE], record)
+    }
+
+    fn records_in(&self, [by_user, by_age]: [u8; 2], record: &Record) -> [Bytes; 2] {
+        let (lsn, index) = (record.lsn.0.to_be_bytes(), record.index.to_be_bytes());
+        let user = record.user.to_be_bytes();
+        [self.key(by_user, &[&user, &lsn, &index]), self.key(by_age, &[&lsn, &index])]
+    }
+
+    /// Looks a key up in the rows that `get` reads.
+    fn find(
+        &self,
+        get: impl Fn(&[u8]) -> Result<Option<Bytes>, ViewError>,
+        user: u64,
+        key: &IdempotencyKey,
+    ) -> Result<Option<UsedKey>, ViewError> {
+        let row = self.answer(user, &key.text);
+        match get(&row)? {
+            Some(value) => Ok(Some(UsedKey::Answered(rows::unpack(&row, &value)?))),
+            None => self.find_numbered(get, user, key),
+        }
     }
 
     fn used_bytes(&self, user: u64) -> Bytes {
@@ -77,38 +112,47 @@ impl Layout {
 }
 
 impl MachineView {
-    /// Returns the answer that a user has got for a key. Blocks.
+    /// Returns what is kept for a key of a user, or `None` if the key is new. Blocks.
     ///
     /// # Errors
     /// Fails if storage cannot be read.
     #[doc(hidden)]
-    pub fn kept_answer(
+    pub fn used_key(
         &self,
         module: &str,
         user: u64,
-        key: &str,
-    ) -> Result<Option<KeptAnswer>, ViewError> {
-        rows::find(self.store(), &Layout(keys::idempotency(module)).answer(user, key))
+        key: &IdempotencyKey,
+    ) -> Result<Option<UsedKey>, ViewError> {
+        Layout(keys::idempotency(module)).find(|row| self.store().get(row), user, key)
     }
 
     /// Returns the place in the entry `lsn` of the command that had a key. Blocks.
     #[doc(hidden)]
-    pub fn index_of_key(&self, module: &str, user: u64, key: &str, lsn: Lsn) -> Option<u32> {
+    pub fn index_of_key(
+        &self,
+        module: &str,
+        user: u64,
+        key: &IdempotencyKey,
+        lsn: Lsn,
+    ) -> Option<u32> {
         let layout = Layout(keys::idempotency(module));
+        if let Some(index) = layout.index_of_numbered(self.store(), user, key) {
+            return Some(index);
+        }
         let of = |lsn: u64| layout.key(BY_USER, &[&user.to_be_bytes(), &lsn.to_be_bytes()]);
         let range = Range { low: &of(lsn.0), high: &of(lsn.0 + 1), reverse: false };
         let rows = self.store().scan(range, usize::MAX, usize::MAX).ok()?.pairs;
         let mut records = rows.iter().filter_map(|(_, row)| Record::unpack(row).ok());
-        records.find(|record| record.key == key).map(|record| record.index)
+        records.find(|record| record.key == key.text).map(|record| record.index)
     }
 }
 
 /// Returns whether an outcome of the module is the answer for good. A failure that passes is not:
 /// its client is told to try again.
-pub(super) fn is_final(command: &KeyedCommand, outcome: &Outcome) -> bool {
+pub(super) fn is_final(may_repeat: bool, outcome: &Outcome) -> bool {
     match outcome {
         Outcome::Applied(_) => true,
-        Outcome::Refused(failure) if errors::CONFLICT.is(failure) => !command.may_repeat,
+        Outcome::Refused(failure) if errors::CONFLICT.is(failure) => !may_repeat,
         Outcome::Refused(failure) => !errors::TRANSIENT.iter().any(|code| code.is(failure)),
         Outcome::Rejected(_) => false,
     }
@@ -134,11 +178,16 @@ impl<'a> KeptAnswers<'a> {
     }
 
     /// Makes room for a key of the caller. Returns the refusal if the command must not run.
-    pub fn admit(&mut self, key: &str, clock: &Timekeeping) -> Result<Option<Failure>, ViewError> {
+    pub fn admit(
+        &mut self,
+        key: &IdempotencyKey,
+        clock: &Timekeeping,
+    ) -> Result<Option<Failure>, ViewError> {
         let (user, now_us) = (self.context.caller.id, self.context.time_us);
-        if self.overlay.get(&self.layout.answer(user, key))?.is_some() {
+        if self.layout.find(|row| self.overlay.get(row), user, key)?.is_some() {
             return Ok(Some(Failure::of(errors::KEY_REUSED, "the Idempotency-Key is in use")));
         }
+        self.release(key)?;
         // A key from before a reset of the clock may be dated in the future.
         let dated_us = |record: &Record| match clock.last_reset {
             Some(reset) if record.lsn <= reset.lsn => record.time_us.min(reset.to_us),
@@ -152,13 +201,19 @@ impl<'a> KeptAnswers<'a> {
                 _ => break,
             }
         }
+        self.forget_idle_client(None, |old| dated_us(old) + AGE_US, clock.age_us(now_us))?;
         for _ in 0..DISPLACED_STEP {
             if self.used_bytes(user)? < self.user_bytes_max {
                 return Ok(None);
             }
             match self.oldest(&self.layout.key(BY_USER, &[&user.to_be_bytes()]))? {
                 Some(old) if dated_us(&old) + AGE_MIN_US <= now_us => self.forget(&old)?,
-                _ => break,
+                _ => {
+                    let due_us = |old: &Record| dated_us(old) + AGE_MIN_US;
+                    if !self.forget_idle_client(Some(user), due_us, now_us)? {
+                        break;
+                    }
+                }
             }
         }
         let message = format!(
@@ -173,7 +228,11 @@ impl<'a> KeptAnswers<'a> {
     /// Keeps the answer for a key that [`admit`](Self::admit) has accepted.
     pub fn keep(&mut self, key: &IdempotencyKey, outcome: &Outcome) -> Result<(), ViewError> {
         let EntryContext { lsn, index, time_us, ref caller, .. } = *self.context;
-        let answer = KeptAnswer { request: key.request, lsn, outcome: outcome.clone() }.pack();
+        let answer = KeptAnswer { request: key.request, lsn, outcome: outcome.clone() };
+        if let Some((client, number)) = key.floor.and(key.client_and_number()) {
+            return self.keep_numbered(client, number, answer);
+        }
+        let answer = answer.pack();
         let bytes = ROWS_BYTES + (key.text.len() + answer.len()) as u64;
         let record = Record { user: caller.id, key: key.text.clone(), lsn, index, time_us, bytes };
         self.overlay.put(self.layout.answer(caller.id, &key.text), answer.into());
@@ -188,9 +247,13 @@ impl<'a> KeptAnswers<'a> {
     fn forget(&mut self, record: &Record) -> Result<(), ViewError> {
         self.overlay.delete(self.layout.answer(record.user, &record.key));
         self.layout.records(record).into_iter().for_each(|row| self.overlay.delete(row));
-        let used = self.used_bytes(record.user)?;
-        assert!(used >= record.bytes, "the bytes of a user include those of each key");
-        self.set_used_bytes(record.user, used - record.bytes);
+        self.give_back(record.user, record.bytes)
+    }
+
+    fn give_back(&mut self, user: u64, bytes: u64) -> Result<(), ViewError> {
+        let used = self.used_bytes(user)?;
+        assert!(used >= bytes, "the bytes of a user include those of each key");
+        self.set_used_bytes(user, used - bytes);
         Ok(())
     }
 
@@ -233,15 +296,25 @@ mod tests {
     impl Keys {
         /// Sends a command, and returns `runs`, `repeats` or `waits`.
         fn send(&mut self, user: u64, key: &str, time_us: u64) -> &'static str {
+            self.send_with(user, key, None, time_us)
+        }
+
+        fn send_with(
+            &mut self,
+            user: u64,
+            key: &str,
+            floor: Option<u64>,
+            time_us: u64,
+        ) -> &'static str {
+            let key = IdempotencyKey { text: key.to_owned(), request: [0; 32], floor };
             self.lsn += 1;
             let (lsn, caller) = (Lsn(self.lsn), Caller { id: user, ..Caller::NOBODY });
             let context = EntryContext { lsn, time_us, caller, ..EntryContext::default() };
             let all = KeptAnswers::new("m", &mut self.overlay, &context);
             let mut all = KeptAnswers { user_bytes_max: 3 * ROWS_BYTES, ..all };
-            if let Some(refusal) = all.admit(key, &self.clock).unwrap() {
+            if let Some(refusal) = all.admit(&key, &self.clock).unwrap() {
                 return if errors::BUSY.is(&refusal) { "waits" } else { "repeats" };
             }
-            let key = IdempotencyKey { text: key.to_owned(), request: [0; 32] };
             all.keep(&key, &Outcome::Applied(Bytes::new())).unwrap();
             "runs"
         }
@@ -287,6 +360,67 @@ mod tests {
         assert_eq!(keys.send(1, "during", AGE_US), "repeats");
         keys.send(2, "b", AGE_US + 5);
         assert_eq!(keys.send(1, "during", AGE_US + 5), "runs");
+    }
+
+    #[test]
+    fn a_client_that_raises_its_floor_never_runs_out_of_room_and_no_key_runs_twice() {
+        let mut keys = Keys::default();
+        for number in 0..100 {
+            assert_eq!(keys.send_with(1, &format!("c.{number}"), Some(number), 0), "runs");
+        }
+        assert_eq!(keys.rows(), 5, "an answer, the client, its two records, and the sum");
+        for (late, floor) in [("c.99", Some(99)), ("c.99", None), ("c.7", Some(7)), ("c.7", None)] {
+            assert_eq!(keys.send_with(1, late, floor, 0), "repeats", "{late}");
+        }
+        assert_eq!(keys.send_with(2, "c.7", Some(7), 0), "runs");
+    }
+
+    #[test]
+    fn a_client_without_room_gets_it_back_with_a_higher_floor() {
+        let mut keys = Keys::default();
+        let sent = ["c.0", "c.1", "c.2"].map(|key| keys.send_with(1, key, Some(0), 0));
+        assert_eq!(sent, ["runs", "runs", "waits"]);
+        assert_eq!(keys.send_with(1, "c.2", Some(1), 0), "runs");
+        assert_eq!(keys.send_with(1, "c.1", Some(0), 0), "repeats");
+    }
+
+    #[test]
+    fn a_client_is_kept_for_a_day_after_its_last_command_and_then_leaves_no_row() {
+        let mut keys = Keys::default();
+        keys.send_with(1, "c.0", Some(0), 0);
+        keys.send_with(1, "c.1", Some(1), AGE_US / 2);
+        keys.send_with(1, "c.2", Some(2), AGE_US / 2 + 9);
+        keys.send(2, "a", AGE_US / 2 + AGE_US + 8);
+        assert_eq!(keys.send(1, "c.0", AGE_US / 2 + AGE_US + 8), "repeats");
+        keys.send(2, "b", 3 * AGE_US);
+        assert_eq!(keys.rows(), 4);
+    }
+
+    #[test]
+    fn an_idle_client_gives_its_room_to_a_new_one_but_not_in_its_first_minutes() {
+        let mut keys = Keys::default();
+        let sent = ["c.0", "c.1"].map(|key| keys.send_with(1, key, Some(0), 0));
+        assert_eq!(sent, ["runs"; 2]);
+        assert_eq!(keys.send_with(1, "d.0", Some(0), AGE_MIN_US), "waits");
+        assert_eq!(keys.send_with(1, "d.0", Some(0), 2 * AGE_MIN_US), "runs");
+    }
+
+    #[test]
+    fn the_bytes_of_the_rows_of_a_client_are_fixed() {
+        let mut keys = Keys::default();
+        keys.send_with(7, "c.3", Some(2), 9);
+        let (user, at) = (7u64.to_be_bytes(), [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0]);
+        let record = b"\x01\x07\x01c\x01\x00\x09\xc9\x01";
+        let answer = [&[1, 0, 1][..], &[0; 32], &[1, 0, 0]].concat();
+        for (key, value) in [
+            ([&[4][..], &user, b"c\0", &3u64.to_be_bytes()].concat(), answer),
+            ([&[5][..], &user, b"c"].concat(), [&[1, 2, 2][..], record].concat()),
+            ([&[6][..], &user, &at].concat(), record.to_vec()),
+            ([&[7][..], &at].concat(), record.to_vec()),
+        ] {
+            let stored = keys.overlay.get(&[b"\x0f\x01m", &key[..]].concat());
+            assert_eq!(stored.unwrap().unwrap(), value);
+        }
     }
 
     #[test]

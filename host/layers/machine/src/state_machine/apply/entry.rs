@@ -270,11 +270,11 @@ impl Run<'_> {
             return self.dispatch(leader, context.clone(), command.action(), guest);
         };
         let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
-        if let Some(refusal) = answers.admit(&command.key.text, &self.registry.timekeeping)? {
+        if let Some(refusal) = answers.admit(&command.key, &self.registry.timekeeping)? {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
         let ended = self.dispatch(leader, context.clone(), command.action(), guest)?;
-        if ended.author == Author::Module && is_final(command, &ended.outcome) {
+        if ended.author == Author::Module && is_final(command.may_repeat, &ended.outcome) {
             let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
             answers.keep(&command.key, &ended.outcome)?;
         }
