@@ -13,6 +13,7 @@ mod backup;
 mod backup_holds;
 mod backup_places;
 mod backup_schedule;
+mod batches;
 mod bench;
 mod beside;
 mod budgets;

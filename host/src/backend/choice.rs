@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout};
 use super::Services;
 use super::evaluator::Evaluator;
 use super::permission::check_module;
-use crate::cluster::modules::shares::{Admitted, UserShare};
+use crate::cluster::modules::shares::{Admitted, CommandSize, UserShare};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Rejection};
@@ -110,7 +110,7 @@ impl Services {
     pub(super) async fn admit(
         &self,
         context: &StatementContext,
-        bytes: usize,
+        size: CommandSize,
         work: u64,
     ) -> Result<Option<Admitted>, Failure> {
         if work > 0
@@ -121,7 +121,7 @@ impl Services {
         }
         let find = |name| beside(&self.cluster.machine().view(), Some(name)).cloned();
         let Some(active) = context.module.as_deref().and_then(find) else { return Ok(None) };
-        Box::pin(self.cluster.admit(&active, bytes, context.deadline)).await.map(Some)
+        Box::pin(self.cluster.admit_calls(&active, size, context.deadline)).await.map(Some)
     }
 
     /// Checks that the caller can use the module of the context. Before a refusal, waits for the

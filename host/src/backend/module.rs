@@ -3,6 +3,7 @@
 //! answers after this frontend has applied it, or a second after the outcome is known.
 
 mod application;
+mod batches;
 mod counted;
 mod decide;
 mod documents;

@@ -67,6 +67,13 @@ impl Application {
         self.ask("POST", name, &arguments.to_string())
     }
 
+    /// Calls as [`call`](Self::call) does. Returns `None` if the frontend is down, or dies before
+    /// its answer is complete.
+    pub fn try_call(&self, name: &str, arguments: &Value) -> Option<Answered> {
+        let (answered, reader) = self.try_begin("POST", name, &arguments.to_string()).ok()?;
+        Some(Answered { body: serde_json::from_reader(reader).ok()?, ..answered })
+    }
+
     /// Sends a request for a path below that of the module, and reads the whole answer.
     pub fn ask(&self, method: &str, path: &str, body: &str) -> Answered {
         let (answered, reader) = self.begin(method, path, body);
@@ -92,20 +99,30 @@ impl Application {
 
     /// Sends a request in HTTP/1.0, whose answers have no chunks, and reads the headers.
     fn begin(&self, method: &str, path: &str, body: &str) -> (Answered, BufReader<TcpStream>) {
+        self.try_begin(method, path, body).expect("the frontend answers")
+    }
+
+    fn try_begin(
+        &self,
+        method: &str,
+        path: &str,
+        body: &str,
+    ) -> std::io::Result<(Answered, BufReader<TcpStream>)> {
         let Self { port, module, headers } = self;
-        let mut stream = TcpStream::connect(("127.0.0.1", *port)).expect("the frontend listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("the time is not zero");
+        let mut stream = TcpStream::connect(("127.0.0.1", *port))?;
+        stream.set_read_timeout(Some(PATIENCE))?;
         let request = format!(
             "{method} /modules/{module}/{path} HTTP/1.0\r\n{headers}Content-Length: {}\r\n\r\n{body}",
             body.len()
         );
-        stream.write_all(request.as_bytes()).expect("the frontend reads");
+        stream.write_all(request.as_bytes())?;
         let mut reader = BufReader::new(stream);
-        let lines = (&mut reader).lines().map(|line| line.expect("the frontend answers"));
-        let mut lines = lines.take_while(|line| !line.is_empty()).map(|line| line.to_lowercase());
+        let head = (&mut reader).lines().take_while(|line| !matches!(line.as_deref(), Ok("")));
+        let head = head.collect::<Result<Vec<_>, _>>()?;
+        let mut lines = head.iter().map(|line| line.to_lowercase());
         let status = lines.next().and_then(|line| line.split(' ').nth(1)?.parse().ok());
-        let (status, headers) = (status.expect("an answer has a status"), lines.collect());
-        (Answered { status, headers, body: Value::Null }, reader)
+        let status = status.ok_or_else(|| std::io::Error::other("the answer has no status"))?;
+        Ok((Answered { status, headers: lines.collect(), body: Value::Null }, reader))
     }
 }
 

@@ -10,6 +10,7 @@ mod account;
 mod address;
 mod any_command;
 mod backoff;
+mod call_batch;
 mod caller;
 #[doc(hidden)]
 pub mod cancel;
@@ -46,6 +47,8 @@ pub use address::{Address, AddressError};
 pub use any_command::{AnyAction, AnyCommand, IdempotencyKey, KeyedCommand};
 #[doc(hidden)]
 pub use backoff::Backoff;
+#[doc(hidden)]
+pub use call_batch::{BatchCommand, BatchResults, BatchedCall, CallBatch};
 pub use caller::Caller;
 pub use cancel::Cancel;
 pub use command::{Action, Command, HostCommand, ModuleManifest};

@@ -7,6 +7,7 @@ use quorate_wire::{Body, Codec, Failure, HttpAnswer, HttpRequest, Reply, errors}
 use tokio::time::{Instant, sleep};
 
 use super::Services;
+use super::batches::is_batch;
 use super::counted::called;
 use super::stages::PendingCommand;
 use crate::backend::choice::chosen;
@@ -92,7 +93,9 @@ impl Services {
     pub(super) fn may_be_command(&self, context: &StatementContext, request: &Request) -> bool {
         let view = self.cluster.machine().view();
         let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
-        api.is_none_or(|api| called(api, request).is_some_and(|call| call.is_command))
+        api.is_none_or(|api| {
+            is_batch(api, request) || called(api, request).is_some_and(|call| call.is_command)
+        })
     }
 
     /// Returns the key of a request, if the chosen module asks the host to honour it.
@@ -241,14 +244,18 @@ impl Services {
         let end = now + context.deadline.saturating_duration_since(now) / 2;
         while self.builds_index(context) {
             if Instant::now() >= end {
-                let message = "the command needs an index that is still being built; nothing was \
-                               changed. Try again later";
-                return Err(Failure::of(errors::BUSY, message));
+                return Err(index_is_missing());
             }
             sleep(INDEX_LOOK_INTERVAL).await;
         }
         Ok(())
     }
+}
+
+/// Returns the error for a command that lacks the fuel to scan a table in place of its index.
+pub(super) fn index_is_missing() -> Failure {
+    let message = "the command needs an index that is still being built; nothing was changed. Try again later";
+    Failure::of(errors::BUSY, message)
 }
 
 fn set_position(answer: &mut HttpAnswer, position: EventPosition) {

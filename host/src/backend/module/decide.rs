@@ -81,6 +81,19 @@ pub struct Evaluated {
 }
 
 impl Evaluated {
+    /// Begins the evaluation of a batch, to which `evaluate_call` adds each call.
+    pub fn of_no_calls(view: MachineView, digest: ModuleDigest) -> Self {
+        let notes = EvaluationNotes { room: None, is_stateless: true };
+        let (result, asked, reading) =
+            (Ok(Evaluation::Command(Bytes::new())), Asked::default(), Reading::default());
+        Self { view, digest, result, asked, reading, work: 0, notes, begun: None }
+    }
+
+    /// Ends the evaluation of a batch.
+    pub fn with_command(self, command: Bytes) -> Self {
+        Self { result: Ok(Evaluation::Command(command)), ..self }
+    }
+
     /// Turns a tentative write into the read that goes with it, and returns its documents.
     fn take_tentative(&mut self) -> Option<Vec<(String, Bytes)>> {
         let Ok(Evaluation::Write(writing)) = &mut self.result else { return None };
@@ -208,6 +221,41 @@ impl Services {
             // module ask for ever newer documents.
             (view, rounds) = (Some(evaluated.view), rounds + 1);
         }
+    }
+
+    /// Evaluates one call of a batch on the state of `batch`. The inner error concerns only this
+    /// call, and the outer one the whole request.
+    pub(super) async fn evaluate_call(
+        &self,
+        context: &StatementContext,
+        request: Arc<Request>,
+        batch: &mut Evaluated,
+    ) -> Result<Result<Bytes, Failure>, Failure> {
+        let chance = (self.cluster.now_us(), self.cluster.environment().seed());
+        let (view, reading) = (Some(batch.view.clone()), Reading::default());
+        let call =
+            self.evaluate(context, &request, view, reading, Given::default(), chance).await?;
+        batch.work += call.work;
+        batch.notes.is_stateless &= call.notes.is_stateless;
+
+        Ok(match call.result {
+            Ok(Evaluation::Command(command)) if call.asked.turn.is_none() => {
+                // A full disk lets a batch pass only if it would let each call pass.
+                let room = call.notes.room.unwrap_or(Room::Takes);
+                let is_alike = batch.notes.room.is_none_or(|earlier| earlier == room);
+                batch.notes.room = Some(if is_alike { room } else { Room::Takes });
+                Ok(command)
+            }
+            Ok(_) => {
+                let message = "this call is no plain command, so send it outside of a batch";
+                Err(Failure::of(errors::UNSUPPORTED, message))
+            }
+            Err(ReadError::Failure(refusal)) => Err(refusal),
+            Err(ref error @ ReadError::Trap(_)) => {
+                Err(self.aborted(context, &request, self.unevaluated(context, error)))
+            }
+            Err(error) => return Err(error.failure()),
+        })
     }
 
     /// Returns the decision that the last evaluation of a request contains. Writes the documents

@@ -27,12 +27,13 @@ use super::documents::{self, Written};
 use super::failures::{passing, rejected};
 use super::turns::{OwnTurn, Progress, Waited};
 use super::{Ended, Services, undeclared_room};
-use crate::cluster::modules::shares::Admitted;
+use crate::cluster::modules::shares::{Admitted, CommandSize};
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, FollowUp, Request, StatementContext};
 use crate::state_machine::MachineView;
 use crate::types::{
-    Action, AnyAction, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection, Room,
+    Action, AnyAction, BatchCommand, CallBatch, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest,
+    Rejection, Room,
 };
 
 /// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
@@ -117,16 +118,27 @@ pub(super) struct PendingCommand {
     /// True if a conflict leads to another evaluation.
     may_repeat: bool,
     pub key: Option<IdempotencyKey>,
+    /// The calls, if the command is a batch. Then `payload` has the same in bytes.
+    batch: Option<CallBatch>,
 }
 
 impl PendingCommand {
     /// Returns the operation for the log.
     pub fn action(&self) -> AnyAction {
         let (digest, payload, may_repeat) = (self.digest, self.payload.clone(), self.may_repeat);
-        match self.key.clone() {
-            Some(key) => AnyAction::Keyed(KeyedCommand { key, may_repeat, digest, payload }),
-            None => AnyAction::Plain(Action::Module { digest, payload }),
+        match (self.key.clone(), self.batch.clone()) {
+            (key, Some(batch)) => AnyAction::Batch(BatchCommand { key, digest, batch }),
+            (Some(key), None) => {
+                AnyAction::Keyed(KeyedCommand { key, may_repeat, digest, payload })
+            }
+            (None, None) => AnyAction::Plain(Action::Module { digest, payload }),
         }
+    }
+
+    /// Returns the size by which the share of a module weighs the command.
+    fn size(&self) -> CommandSize {
+        let calls = self.batch.as_ref().map_or(1, |batch| batch.calls.len());
+        CommandSize { bytes: self.payload.len() as u64, calls: calls as u64 }
     }
 }
 
@@ -144,6 +156,10 @@ pub(super) struct StagedRequest<'a> {
     is_deferred: bool,
     /// True if the last evaluation has made its command from the request alone.
     is_stateless: bool,
+    /// True if the module of the last evaluation takes the request for a batch.
+    is_batch: bool,
+    /// The calls of that batch, until they go into its command.
+    batch: Option<CallBatch>,
     /// The key that the module of the last evaluation honours.
     key: Option<IdempotencyKey>,
     /// The document that the last reply has lacked.
@@ -175,6 +191,8 @@ impl<'a> StagedRequest<'a> {
             was_refused_late: false,
             is_deferred: false,
             is_stateless: false,
+            is_batch: false,
+            batch: None,
             key: None,
             missing: None,
             follow_up: None,
@@ -206,7 +224,14 @@ impl<'a> StagedRequest<'a> {
             };
             stage = match next {
                 Ok(next) => next,
-                Err(RequestStop::Answered(answer)) => return Ok(*answer),
+                Err(RequestStop::Answered(mut answer)) => {
+                    if self.is_batch {
+                        let Self { services, context, request, .. } = &self;
+                        Box::pin(services.show_results(context, request, &mut answer.reply))
+                            .await?;
+                    }
+                    return Ok(*answer);
+                }
                 Err(RequestStop::Failed(failure)) => return Err(failure),
             };
         }
@@ -258,7 +283,16 @@ impl<'a> StagedRequest<'a> {
         self.evaluations += 1;
         *self.epilogue = None;
         let (began, given) = (Instant::now(), self.turn.as_mut().map(OwnTurn::offer));
-        let evaluated = services.evaluate_with_documents(context, &self.request, given).await;
+        (self.is_batch, self.batch) = (services.is_batch(context, &self.request), None);
+        let evaluated = if self.is_batch {
+            let evaluated = Box::pin(services.evaluate_batch(context, &self.request)).await;
+            evaluated.map(|(evaluated, batch)| {
+                self.batch = Some(batch);
+                evaluated
+            })
+        } else {
+            services.evaluate_with_documents(context, &self.request, given).await
+        };
         // The key is looked up afterwards, so that an evaluation which has seen the effect of the
         // first request never answers the second one.
         self.key = match services.idempotency_key(context, &self.request) {
@@ -341,6 +375,7 @@ impl<'a> StagedRequest<'a> {
             work,
             room: room.unwrap_or_else(|| undeclared_room(&self.request)),
             key: self.key.clone(),
+            batch: self.batch.take(),
         }))
     }
 
@@ -375,10 +410,10 @@ impl<'a> StagedRequest<'a> {
         if self.turn.take_if(|_| services.must_wait(context, work)).is_some() {
             // Others get the turn meanwhile, so this command would conflict with theirs.
             services.discard(&command.written);
-            self.paid = services.admit(context, command.payload.len(), work).await?;
+            self.paid = services.admit(context, command.size(), work).await?;
             return Ok(RequestStage::Evaluate);
         }
-        let admitted = services.admit(context, command.payload.len(), work).await;
+        let admitted = services.admit(context, command.size(), work).await;
         command.admitted = admitted.inspect_err(|_| services.discard(&command.written))?;
         Ok(RequestStage::Propose(command))
     }

@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use quorate_wire::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
+use super::call_batch::BatchCommand;
 use super::caller::Caller;
 use super::command::Action;
 use super::ids::{ModuleDigest, RequestId};
@@ -15,6 +16,8 @@ const CLOCK: u8 = 2;
 const KEYED: u8 = 3;
 /// The tag before a [`KeyedCommand`] whose key has a floor. The floor comes first.
 const KEYED_WITH_FLOOR: u8 = 4;
+/// The tag before a [`BatchCommand`].
+const BATCH: u8 = 5;
 
 /// The twin of [`Command`](super::Command), with the same bytes for an [`Action`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,6 +40,8 @@ pub enum AnyAction {
     Clock(ClockCommand),
     /// It needs level 7, as every module does that asks for keys. A floor needs level 9.
     Keyed(KeyedCommand),
+    /// It needs level 9.
+    Batch(BatchCommand),
 }
 
 /// The `Idempotency-Key` of a request.
@@ -113,6 +118,10 @@ impl Codec for AnyAction {
                 command.encode(out);
             }
             Self::Keyed(command) => command.encode_with_tag(out),
+            Self::Batch(command) => {
+                out.byte(BATCH);
+                command.encode(out);
+            }
         }
     }
 
@@ -122,6 +131,7 @@ impl Codec for AnyAction {
             Some(&(KEYED | KEYED_WITH_FLOOR)) => {
                 KeyedCommand::decode_with_tag(input).map(Self::Keyed)
             }
+            Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(Self::Batch),
             _ => Action::decode(input).map(Self::Plain),
         }
     }

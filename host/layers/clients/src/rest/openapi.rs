@@ -7,7 +7,7 @@ use quorate_wire::api::{Call, EXACT_MAX, Field, NamedType, Shape, TypeKind};
 use serde_json::{Map, Value, json};
 
 use crate::config::{Config, Port};
-use crate::session::{Application, ERROR_EVENT, POSITION_EVENT};
+use crate::session::{Application, BATCH_CALLS_MAX, BATCH_PATH, ERROR_EVENT, POSITION_EVENT};
 
 /// The end of the name of a type as a request has it: without unknown members.
 const CLOSED: &str = ".InRequest";
@@ -16,6 +16,9 @@ pub(super) fn document(Application { name, version, api }: &Application, config:
     let mut paths = json!({ "/events": { "get": events(&api.topics) } });
     for call in &api.calls {
         paths[format!("/{}", call.name)]["post"] = operation(call, api.has_idempotency_keys);
+    }
+    if api.has_idempotency_keys && api.calls.iter().any(|call| call.is_command) {
+        paths[BATCH_PATH]["post"] = batch(&api.calls);
     }
     let mut schemas = json!({
         "QuorateError": {
@@ -71,13 +74,57 @@ pub(super) fn document(Application { name, version, api }: &Application, config:
     })
 }
 
-fn operation(call: &Call, has_keys: bool) -> Value {
-    let key = json!({
+fn key_parameter() -> Value {
+    json!({
         "name": "Idempotency-Key",
         "in": "header",
         "description": "A request that is repeated with the same key gets the first answer.",
         "schema": { "type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[!-~]([ -~]*[!-~])?$" },
+    })
+}
+
+fn batch(calls: &[Call]) -> Value {
+    let commands = calls.iter().filter(|call| call.is_command).map(|call| call.name.as_str());
+    let call = json!({
+        "type": "object",
+        "required": ["call"],
+        "additionalProperties": false,
+        "properties": {
+            "call": { "type": "string", "enum": commands.collect::<Vec<_>>() },
+            "arguments": { "type": "object", "description": "The body of the same call alone." },
+        },
     });
+    let request = json!({
+        "type": "object",
+        "required": ["calls"],
+        "additionalProperties": false,
+        "properties": {
+            "atomic": { "type": "boolean", "description": "Whether all calls take effect or none." },
+            "calls": { "type": "array", "items": call, "minItems": 1, "maxItems": BATCH_CALLS_MAX },
+        },
+    });
+    let result = json!({
+        "type": "object",
+        "description": "Either the member `result`, or the members of a `QuorateError`.",
+    });
+    let results = json!({
+        "type": "object",
+        "required": ["results"],
+        "properties": { "results": { "type": "array", "items": result } },
+    });
+    json!({
+        "operationId": "run_batch_of_commands",
+        "description": "Runs many commands in order, with one request and one idempotency key.",
+        "parameters": [key_parameter()],
+        "requestBody": { "required": true, "content": content(request) },
+        "responses": {
+            "200": { "description": "One result for each call.", "content": content(results) },
+            "default": error(),
+        },
+    })
+}
+
+fn operation(call: &Call, has_keys: bool) -> Value {
     let position = json!({
         "description": "The position from which `/events` has all later events.",
         "required": true,
@@ -85,7 +132,7 @@ fn operation(call: &Call, has_keys: bool) -> Value {
     });
     let operation = json!({
         "operationId": call.name,
-        "parameters": if call.is_command && has_keys { vec![key] } else { Vec::new() },
+        "parameters": if call.is_command && has_keys { vec![key_parameter()] } else { Vec::new() },
         "requestBody": {
             "required": call.arguments.iter().any(|argument| !argument.shape.is_optional()),
             "content": content(object(&call.arguments, true)),

@@ -14,6 +14,13 @@ use super::running::Effect;
 use super::{Consistency, FrontendServices, Session, Statement, StatementContext};
 use crate::types::{EventPosition, ModuleDigest};
 
+/// The path of a batch, within a service. No call can have this name.
+#[doc(hidden)]
+pub const BATCH_PATH: &str = "/batch.json";
+/// Maximum number of calls in one batch. Other commands wait while a batch is applied.
+#[doc(hidden)]
+pub const BATCH_CALLS_MAX: usize = 1000;
+
 /// An active module with its interface.
 #[derive(Debug, Clone)]
 #[doc(hidden)]

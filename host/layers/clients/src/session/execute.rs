@@ -15,9 +15,7 @@ use crate::query::{Held, Zone, size};
 use crate::session::diagnostics::shortened;
 use crate::session::running::{Effect, Running};
 use crate::session::trace::{Trace, of_statement};
-use crate::session::{
-    Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed,
-};
+use crate::session::{Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed};
 
 /// A parsed statement.
 enum Parsed {

@@ -9,8 +9,8 @@ use quorate_wire::{Body, ErrorCode, Failure, Reply, Value, Warning, errors};
 use crate::query;
 use crate::session::running::{Effect, Running};
 use crate::session::variables::{
-    Access, COLLATIONS, Charset, SessionValues, Values, Variable, charset, collation, setting, text, unset,
-    variable,
+    Access, COLLATIONS, Charset, SessionValues, Values, Variable, charset, collation, setting,
+    text, unset, variable,
 };
 use crate::session::{Session, Statement, StatementContext, unsupported};
 

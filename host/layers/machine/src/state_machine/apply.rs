@@ -9,6 +9,7 @@
 mod abort;
 mod accounts;
 mod activation;
+mod calls;
 mod clock;
 mod conversion;
 mod copy;
@@ -23,6 +24,7 @@ mod join_token;
 mod level;
 mod membership;
 mod migration;
+mod module_command;
 mod modules;
 mod observer;
 mod permission;
@@ -38,6 +40,7 @@ pub use accounts::{
     TOKENS_MAX, TOKENS_PER_USER_MAX, USERS_MAX,
 };
 pub use activation::HISTORY_MAX;
+use calls::CallIndexes;
 use crash_points::CrashPoints;
 use entry::entry_run;
 pub use explain::{Explained, ExplainedCommand};
@@ -115,6 +118,8 @@ struct Run<'a> {
     gate: RunGate,
     /// The aborts with which the entry that is being applied was amended.
     aborts: Vec<Abort>,
+    /// The indexes that called code sees in the entry that is being applied.
+    call_indexes: CallIndexes,
 }
 
 impl Applier {
@@ -235,6 +240,7 @@ impl Applier {
             guests: &mut self.guests,
             gate: self.machine.shared.gate.begin_run(),
             aborts: Vec::new(),
+            call_indexes: CallIndexes::default(),
             // The recorder is the last, because it adds rows at the end of an entry.
             observers: [observer, &mut crash_points, &mut recorder],
         };

@@ -73,6 +73,7 @@ impl MachineView {
         let command = match AnyCommand::unpack(commands.get(index as usize)?).ok()?.action {
             AnyAction::Plain(Action::Module { digest, .. }) => return Some(("a call of", digest)),
             AnyAction::Keyed(command) => return Some(("a call of", command.digest)),
+            AnyAction::Batch(command) => return Some(("a batch of calls of", command.digest)),
             AnyAction::Plain(Action::Host(command)) => command,
             _ => return None,
         };

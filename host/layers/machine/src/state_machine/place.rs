@@ -25,7 +25,8 @@ pub const BESIDE_MAX: usize = 16;
 pub const BESIDE_FUEL_MAX: u64 = quorate_wire::fuel::BESIDE_MAX;
 
 /// Maximum fuel of the commands of one such module in one entry, up to the next command of the
-/// host. Its further commands run out of fuel. It rises in proportion to a raised fuel.
+/// host. Its further commands run out of fuel, or from level 9 on are told to try again. It rises
+/// in proportion to a raised fuel.
 pub const BESIDE_ENTRY_FUEL_MAX: u64 = ENTRY_COMMANDS * BESIDE_FUEL_MAX;
 /// The number of commands with all their fuel that fit into that maximum.
 const ENTRY_COMMANDS: u64 = 100;

@@ -4,6 +4,7 @@
 mod aborts;
 mod accounts;
 mod activation;
+mod batches;
 mod beside;
 mod changes;
 mod clock;

@@ -59,6 +59,27 @@ pub(super) fn of_call(fuel: u64, bytes: u64, has_trapped: bool) -> u64 {
     CALL_WORK + fuel + BYTE_WORK * bytes + TRAP_WORK * u64::from(has_trapped)
 }
 
+/// What the calls of one command have used. Only a batch has several calls.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct CommandCost {
+    calls: u64,
+    /// The work of the calls, without that for the bytes.
+    work_of_calls: u64,
+    /// The bytes that the command adds to the log and the state.
+    pub bytes: u64,
+}
+
+impl CommandCost {
+    pub fn add_call(&mut self, fuel: u64, has_trapped: bool) {
+        self.calls += 1;
+        self.work_of_calls += of_call(fuel, 0, has_trapped);
+    }
+
+    fn work(self) -> u64 {
+        self.work_of_calls + BYTE_WORK * self.bytes
+    }
+}
+
 /// Returns the bytes that a command adds to the log and the state. The topmost savepoint of
 /// `overlay` has its writes.
 pub(super) fn bytes_of(
@@ -74,14 +95,31 @@ pub(super) fn bytes_of(
 impl Work {
     /// Counts a call that has used `fuel`, and has added `bytes` to the log and the state.
     pub fn note(&self, module: &str, kind: WorkKind, fuel: u64, bytes: u64, has_trapped: bool) {
-        let work = of_call(fuel, bytes, has_trapped);
+        self.add(module, kind, of_call(fuel, bytes, has_trapped), 1);
+    }
+
+    /// Counts a command of a user. `place` is `None` for the default module.
+    pub(super) fn note_command(
+        &self,
+        place: Option<&str>,
+        user: u64,
+        time_us: u64,
+        cost: CommandCost,
+    ) {
+        match place {
+            Some(module) => self.add(module, WorkKind::Command, cost.work(), cost.calls.max(1)),
+            None => self.users.note(user, time_us, cost.work()),
+        }
+    }
+
+    fn add(&self, module: &str, kind: WorkKind, work: u64, calls: u64) {
         let mut modules = self.modules.lock();
         let spent = match modules.get_mut(module) {
             Some(kinds) => &mut kinds[kind as usize],
             None => &mut modules.entry(module.to_owned()).or_default()[kind as usize],
         };
         let before = spent.expected.unwrap_or_default();
-        let expected = Some(work.max(before - before / DECAY));
+        let expected = Some((work / calls).max(before - before / DECAY));
         *spent = Spent { total: spent.total.wrapping_add(work), expected };
     }
 

@@ -101,6 +101,11 @@ impl EntryRun {
         self.fuel_left == 0
     }
 
+    /// Returns whether the next call gets less fuel than its own limit.
+    pub(crate) fn is_short_of_fuel(&self) -> bool {
+        self.fuel_left < self.limits.fuel
+    }
+
     /// Makes the instance for the first command now. If that fails, the command tries it again and
     /// reports the reason.
     #[must_use]

@@ -65,6 +65,15 @@ pub struct Admitted {
     _place: OwnedSemaphorePermit,
 }
 
+/// What is known of a command before it runs.
+#[derive(Debug, Clone, Copy)]
+#[doc(hidden)]
+pub struct CommandSize {
+    pub bytes: u64,
+    /// The number of calls, which is 1 unless the command is a batch.
+    pub calls: u64,
+}
+
 impl Cluster {
     /// Waits until a command of a module beside may be proposed. Commands keep their order.
     ///
@@ -76,10 +85,21 @@ impl Cluster {
         bytes: usize,
         deadline: Instant,
     ) -> Result<Admitted, Failure> {
+        self.admit_calls(module, CommandSize { bytes: bytes as u64, calls: 1 }, deadline).await
+    }
+
+    /// Works as [`admit`](Self::admit), also for a batch.
+    #[doc(hidden)]
+    pub async fn admit_calls(
+        &self,
+        module: &Active,
+        size: CommandSize,
+        deadline: Instant,
+    ) -> Result<Admitted, Failure> {
         let (name, share) = (module.name(), self.share(module.name()));
         let spent = || self.machine().spent(name, WorkKind::Command);
         let fuel_max = self.machine().view().limits_of(module).fuel;
-        let admitted = share.admit(spent, fuel_max, bytes as u64);
+        let admitted = share.admit(spent, fuel_max, size);
         let latest = deadline.min(Instant::now() + WAITING_TIME_MAX);
         timeout_at(latest, admitted).await.ok().flatten().ok_or_else(|| {
             let message = format!(
@@ -124,11 +144,12 @@ impl Share {
         self: &Arc<Self>,
         spent: impl Fn() -> Spent,
         fuel_max: u64,
-        bytes: u64,
+        CommandSize { bytes, calls }: CommandSize,
     ) -> Option<Admitted> {
         let decide = move |budget: &mut Budget| {
             let Spent { total, expected } = spent();
-            budget.pause(total).map_or(Ok(expected.unwrap_or(fuel_max).max(BYTE_WORK * bytes)), Err)
+            let work = (expected.unwrap_or(fuel_max) * calls).max(BYTE_WORK * bytes);
+            budget.pause(total).map_or(Ok(work), Err)
         };
         self.enter(decide).await
     }
@@ -177,7 +198,9 @@ mod tests {
         let share = Arc::new(Share::new(0, 0));
         let (spent, most) = (Cell::new(Spent::default()), Cell::new(0));
         let client = || async {
-            while let Some(_admitted) = share.admit(|| spent.get(), FUEL_MAX, bytes).await {
+            while let Some(_admitted) =
+                share.admit(|| spent.get(), FUEL_MAX, CommandSize { bytes, calls: 1 }).await
+            {
                 most.set(most.get().max(IN_FLIGHT_MAX - share.in_flight.available_permits()));
                 sleep(Duration::from_millis(5)).await;
                 spent.set(Spent { total: spent.get().total + work, expected: Some(work) });

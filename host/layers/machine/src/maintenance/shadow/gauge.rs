@@ -90,9 +90,11 @@ impl Observer for Gauge {
     fn end_command(&mut self, result: &CommandResult<'_>) -> Result<(), Fault> {
         let time = self.began.elapsed();
         // Commands of the host call other functions, if any. They are not measured.
-        if let Some(call) = self.tracer.take().into_iter().find(|call| call.export == "apply")
-            && self.counts
-        {
+        let mut calls = self.tracer.take();
+        calls.retain(|call| call.export == "apply" && self.counts);
+        // The calls of a batch share its time.
+        let time = time.div_f64(calls.len().max(1) as f64);
+        for call in calls {
             self.add((result.lsn, result.index), time, call);
         }
         Ok(())

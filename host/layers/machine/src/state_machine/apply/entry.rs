@@ -6,52 +6,48 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_wire::{Codec, DecodeError, Limits};
 
+use super::Run;
+use super::calls::CallIndexes;
 use super::host::{Host, outcome};
 use super::observer::CommandResult;
-use super::{Run, jobs};
-use crate::faults::meet_poison;
-use crate::state_machine::command_indexes::AnsweredCommand;
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::idempotency::{KeptAnswers, is_final};
 use crate::state_machine::keys;
 use crate::state_machine::place::{Place, entry_fuel};
 use crate::state_machine::position::{Author, DigestInput, Position, seed};
-use crate::state_machine::privileges::check_active;
 use crate::state_machine::registry::{SCHEDULED_INDEX, Wait};
 use crate::state_machine::requests::Admission;
-use crate::state_machine::traps::TrapSite;
-use crate::state_machine::work::{self, WorkKind};
 use crate::types::abort::{Abort, CommandPosition};
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, AnyAction, AnyCommand, BatchHeader, BatchReply, Caller, Entry, EntryPayload,
-    HostCommand, KeyedCommand, LogId, Lsn, ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType,
-    Rejection, StoredMembership,
+    Action, AnyAction, AnyCommand, BatchHeader, BatchReply, BatchResults, CallBatch, Caller, Entry,
+    EntryPayload, HostCommand, IdempotencyKey, LogId, Lsn, ModuleDigest, NodeId, Outcome,
+    PlaceCommand, RaftType, Rejection, StoredMembership,
 };
 use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tracer};
 
 /// The runs of the modules that an entry has used so far. A command of the host ends them, because
 /// it may activate another module.
 #[derive(Default)]
-struct Guest {
-    default: Option<EntryRun>,
+pub(super) struct Guest {
+    pub default: Option<EntryRun>,
     /// Only the run that was used last has an instance, which bounds the memory of an entry.
-    beside: BTreeMap<ModuleDigest, EntryRun>,
+    pub beside: BTreeMap<ModuleDigest, EntryRun>,
 }
 
 /// The LSN of the latest activation in a place, and whether all rows have that module's schema.
 type InForce = Option<(Lsn, bool)>;
 
 /// The end of a command.
-struct Ended {
-    outcome: Outcome,
-    author: Author,
-    events: Vec<Event>,
+pub(super) struct Ended {
+    pub outcome: Outcome,
+    pub author: Author,
+    pub events: Vec<Event>,
 }
 
 impl Ended {
     /// Returns the end of a command that did not run.
-    fn unrun(outcome: Outcome) -> Self {
+    pub fn unrun(outcome: Outcome) -> Self {
         Self { outcome, author: Author::Host, events: Vec::new() }
     }
 
@@ -132,6 +128,7 @@ impl Run<'_> {
     ) -> Result<Vec<(Lsn, Outcome)>, Fault> {
         let (lsn, mut guest) = (Lsn(log_id.index), Guest::default());
         self.record_aborts();
+        self.call_indexes = CallIndexes::default();
         for command in self.due(lsn) {
             self.gate.begin_command(CommandPosition { lsn, index: SCHEDULED_INDEX });
             let context = self.context(header, lsn, SCHEDULED_INDEX, Caller::HOST);
@@ -192,6 +189,7 @@ impl Run<'_> {
             Err(_) => return rejected(Rejection::Malformed),
         };
         let AnyCommand { request, floor, caller, action } = command;
+        self.call_indexes.advance(&action);
         match self.requests.admit(request, floor) {
             Admission::Run => {}
             Admission::Repeated(at, outcome) => return Ok((at, Ended::unrun(outcome))),
@@ -204,7 +202,17 @@ impl Run<'_> {
                 let leader = log_id.leader_id.node_id;
                 match action {
                     AnyAction::Plain(action) => self.dispatch(leader, context, action, guest)?,
-                    AnyAction::Keyed(command) => self.keyed(leader, &context, &command, guest)?,
+                    AnyAction::Keyed(command) => {
+                        let key = (&command.key, command.may_repeat);
+                        self.keyed(leader, &context, key, (command.action(), None), guest)?
+                    }
+                    AnyAction::Batch(command) => {
+                        let work = (command.action(), Some(&command.batch));
+                        match &command.key {
+                            Some(key) => self.keyed(leader, &context, (key, false), work, guest)?,
+                            None => self.dispatch_with(leader, context, work, guest)?,
+                        }
+                    }
                     _ if self.abort_of(index).is_some() => Ended::aborted(),
                     AnyAction::Clock(command) => self.clock(leader, &context, command, header)?,
                 }
@@ -215,13 +223,25 @@ impl Run<'_> {
         Ok((lsn, ended))
     }
 
-    /// Runs a command of the active module or of the host. A savepoint separates its writes from
-    /// earlier ones, so that an [`Observer`](super::Observer) can tell them apart.
+    /// Runs a command that is no batch.
     fn dispatch(
         &mut self,
         leader: NodeId,
         context: EntryContext,
         action: Action,
+        guest: &mut Guest,
+    ) -> Result<Ended, Fault> {
+        self.dispatch_with(leader, context, (action, None), guest)
+    }
+
+    /// Runs a command of the active module or of the host, with its calls if it is a batch. A
+    /// savepoint separates its writes from earlier ones, so that an [`Observer`](super::Observer)
+    /// can tell them apart.
+    fn dispatch_with(
+        &mut self,
+        leader: NodeId,
+        context: EntryContext,
+        (action, batch): (Action, Option<&CallBatch>),
         guest: &mut Guest,
     ) -> Result<Ended, Fault> {
         let (lsn, index) = (context.lsn, context.index);
@@ -234,7 +254,9 @@ impl Run<'_> {
         let followed = is_converting.then(|| context.clone());
         let ended = match action {
             Action::Module { .. } if is_aborted => Ended::aborted(),
-            Action::Module { digest, payload } => self.module(context, digest, &payload, guest)?,
+            Action::Module { digest, payload } => {
+                self.module(context, digest, (&payload, batch), guest)?
+            }
             Action::Host(command) if is_aborted => {
                 self.as_host(leader, &context).give_up(command)?;
                 Ended::aborted()
@@ -242,7 +264,7 @@ impl Run<'_> {
             Action::Host(command) => {
                 // This command may activate another module.
                 *guest = Guest::default();
-                self.host(leader, &context, command)?
+                self.host(leader, &self.call_indexes.shifted(context), command)?
             }
         };
         if let Some(context) = followed {
@@ -263,20 +285,28 @@ impl Run<'_> {
         &mut self,
         leader: NodeId,
         context: &EntryContext,
-        command: &KeyedCommand,
+        (key, may_repeat): (&IdempotencyKey, bool),
+        (action, batch): (Action, Option<&CallBatch>),
         guest: &mut Guest,
     ) -> Result<Ended, Fault> {
-        let Some(active) = self.registry.find_active(command.digest).cloned() else {
-            return self.dispatch(leader, context.clone(), command.action(), guest);
+        let active = action.module().and_then(|digest| self.registry.find_active(digest));
+        let Some(active) = active.cloned() else {
+            return self.dispatch_with(leader, context.clone(), (action, batch), guest);
         };
         let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
-        if let Some(refusal) = answers.admit(&command.key, &self.registry.timekeeping)? {
+        if let Some(refusal) = answers.admit(key, &self.registry.timekeeping)? {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
-        let ended = self.dispatch(leader, context.clone(), command.action(), guest)?;
-        if ended.author == Author::Module && is_final(command.may_repeat, &ended.outcome) {
+        let ended = self.dispatch_with(leader, context.clone(), (action, batch), guest)?;
+
+        // A batch that was undone is final if the call that has undone it is.
+        let is_answered = match batch.and_then(|_| BatchResults::of_outcome(&ended.outcome)) {
+            Some(BatchResults::Undone { outcome, .. }) => is_final(may_repeat, &outcome),
+            _ => is_final(may_repeat, &ended.outcome),
+        };
+        if ended.author == Author::Module && is_answered {
             let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
-            answers.keep(&command.key, &ended.outcome)?;
+            answers.keep(key, &ended.outcome)?;
         }
         Ok(ended)
     }
@@ -359,69 +389,6 @@ impl Run<'_> {
         let migration = host.place().migration.as_ref();
         host.modules.traps.note_migration(context.lsn, migration, calls.take());
         Ok(Ended { outcome, author: Author::Host, events: host.events })
-    }
-
-    fn module(
-        &mut self,
-        context: EntryContext,
-        digest: ModuleDigest,
-        payload: &[u8],
-        guest: &mut Guest,
-    ) -> Result<Ended, Fault> {
-        let rejected = |rejection| Ok(Ended::unrun(Outcome::Rejected(rejection)));
-        if self.registry.default.active.is_none() {
-            return rejected(Rejection::NoModule);
-        }
-        let Some(active) = self.registry.find_active(digest) else {
-            return rejected(Rejection::ModuleChanged);
-        };
-        if let Err(refusal) = check_active(&self.registry.accounts, &context.caller, active) {
-            return Ok(Ended::unrun(Outcome::Refused(refusal)));
-        }
-        meet_poison(context.lsn.0, payload).map_err(Fault)?;
-        let context = EntryContext { schema: active.schema, ..context };
-        let begin = || {
-            let limits = self.registry.limits_of(active);
-            command_run(&active.module, active.place(), limits, self.tracer.clone())
-        };
-        let run = if active.is_beside {
-            let others = guest.beside.iter_mut().filter(|(other, _)| **other != digest);
-            others.for_each(|(_, run)| run.drop_instance());
-            guest.beside.entry(digest).or_insert_with(begin)
-        } else {
-            guest.default.get_or_insert_with(|| {
-                let ready = self.guests.next.take().filter(|_| self.tracer.is_none());
-                ready.filter(|ready| ready.is_of(&active.module)).unwrap_or_else(begin)
-            })
-        };
-        let at = (context.lsn, context.time_us);
-        let (fuel, user) = (run.fuel_left(), context.caller.id);
-        let index = context.index;
-        let (outcome, effects) = run.apply(&mut self.overlay, context, payload)?;
-        if let Outcome::Applied(reply) = &outcome
-            && active.module.api().is_some_and(|api| !api.topics.is_empty())
-        {
-            let command = AnsweredCommand::new(at.0, user, payload, reply);
-            self.machine.shared.modules.command_indexes.note(command, index);
-        }
-        let bytes = work::bytes_of(payload, &self.overlay, &outcome, &effects);
-        let (fuel, has_trapped) = (fuel - run.fuel_left(), matches!(outcome, Outcome::Rejected(_)));
-        self.machine.shared.modules.call_counts.note_command(&active.module, payload, fuel);
-        let (modules, users) = (&self.machine.shared.modules.work, self.machine.user_work());
-        match active.place() {
-            Some(name) => modules.note(name, WorkKind::Command, fuel, bytes, has_trapped),
-            None => users.note(user, at.1, work::of_call(fuel, bytes, has_trapped)),
-        }
-        if let Some(reason) = run.take_trap() {
-            self.machine.shared.modules.traps.note(TrapSite::command(at.0, payload), reason);
-        }
-        if !effects.jobs.is_empty() || !effects.rules.is_empty() {
-            let active = active.clone();
-            let registry = Arc::make_mut(&mut self.registry);
-            registry.rules.change(&mut self.overlay, active.name(), &effects.rules);
-            jobs::change(registry.place_mut(active.place()), &mut self.overlay, effects.jobs, at)?;
-        }
-        Ok(Ended { outcome, author: Author::Module, events: effects.events })
     }
 }
 

@@ -173,6 +173,10 @@ impl Explainer {
             Some(AnyAction::Keyed(command)) => {
                 ("module", None, Some((command.digest, command.payload.clone())))
             }
+            Some(AnyAction::Batch(command)) => {
+                let details = format!("a batch of {} calls", command.batch.calls.len());
+                ("module", Some(details), Some((command.digest, command.batch.pack().into())))
+            }
             Some(AnyAction::Clock(command)) => {
                 let (name, details) = describe_clock(*command, *at, &after.registry).ended(outcome);
                 (name, Some(details), None)

@@ -7,47 +7,39 @@
 //! active module never ran, because they were repeated or made for another module, do not run here.
 
 mod limits;
+mod replay;
 mod results;
 mod steps;
 mod stoppable;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
 use limits::sets_fuel;
+use quorate_wire::Limits;
 use quorate_wire::migration::ACCESS_REPORT;
-use quorate_wire::{Codec, Limits};
 pub use results::{ComparedOutcome, Migrated, Written};
 use steps::{Steps, told};
 use stoppable::Stoppable;
 
-use super::entry::command_run;
-use super::host::{Halt, Host, outcome};
-use super::jobs;
-use super::observer::{CommandResult, Observer};
+use super::host::{Halt, Host};
 use crate::state_machine::accounts::Accounts;
 use crate::state_machine::breaking::Noticed;
-use crate::state_machine::idempotency::was_turned_away;
 use crate::state_machine::keys;
 use crate::state_machine::layout::SchemaChange;
 use crate::state_machine::modules::{LoadError, Modules};
 use crate::state_machine::place::{Active, Place};
-use crate::state_machine::position::{Position, seed};
-use crate::state_machine::privileges::check_module;
+use crate::state_machine::position::Position;
 use crate::state_machine::registry::{Installed, Migration, Registry, Wait};
 use crate::state_machine::rows;
 use crate::storage::state::{StateError, StateStore};
-use crate::types::abort::Abort;
 use crate::types::{
-    Action, AnyAction, AnyCommand, BatchReply, Caller, Cancel, ClusterId, Entry, EntryPayload,
-    Generation, HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, PlaceCommand,
-    Rejection, ViewError, Writes,
+    Caller, Cancel, ClusterId, Generation, HostCommand, ModuleDigest, ModuleManifest, NodeId,
+    PlaceCommand, ViewError, Writes,
 };
 use crate::wasm::{
-    CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
-    Runtime, Tracer,
+    CallAccounts, CompilePriority, EntryContext, Fault, Module, Overlay, ReadCall, Runtime, Tracer,
 };
 
 /// A callback that returns whether a shadow run should continue.
@@ -275,104 +267,6 @@ impl Shadow {
         Ok(written)
     }
 
-    /// Runs the commands and jobs in `entries` that the active module has run. Returns the outcomes
-    /// of the commands. `replies` holds the outcomes from when the entries were applied. `observer`
-    /// sees the commands of the module, but no entries.
-    ///
-    /// # Errors
-    /// Fails if this frontend could not run a command or if the copy cannot be written. The copy
-    /// does not change then.
-    pub fn apply(
-        &mut self,
-        entries: &[Entry],
-        replies: &[BatchReply],
-        observer: &mut dyn Observer,
-    ) -> Result<Vec<ComparedOutcome>, ShadowEnd> {
-        let mut overlay = Overlay::new(self.state.view());
-        let mut all = Vec::new();
-        for (entry, reply) in entries.iter().zip(replies) {
-            let EntryPayload::Normal(batch) = &entry.payload else { continue };
-            let Ok((header, mut commands)) = batch.unpack() else { continue };
-            let lsn = Lsn(entry.log_id.index);
-            let aborts = Abort::split_off(lsn, &mut commands);
-            self.position.clock_us = self.position.clock_us.max(header.time_us);
-            let (mut guest, mut seen) = (None, BTreeSet::new());
-            for (index, (packed, (at, active))) in
-                (0u32..).zip(commands.iter().zip(reply.outcomes.iter()))
-            {
-                let Ok(command) = AnyCommand::unpack(packed) else { continue };
-                // An aborted command may end the frontend that checks the next version too.
-                let is_aborted = aborts.iter().any(|abort| abort.command.index == index);
-                if *at != lsn || !seen.insert(command.request) || never_ran(active) || is_aborted {
-                    continue;
-                }
-                let Some(caller) = self.registry.accounts.current(&command.caller) else {
-                    continue;
-                };
-                let context = EntryContext {
-                    lsn,
-                    index,
-                    time_us: self.position.clock_us,
-                    schema: self.place().active.as_ref().map_or(0, |active| active.schema),
-                    caller,
-                    seed: seed(self.cluster, lsn, index, &header.entropy),
-                    accounts: CallAccounts::new(&self.registry.accounts),
-                    rules: self.registry.call_rules(Wait::ForCompiler),
-                    history: None,
-                };
-                let action = match command.action {
-                    AnyAction::Plain(action) => action,
-                    AnyAction::Keyed(_) if was_turned_away(active) => continue,
-                    AnyAction::Keyed(command) => command.action(),
-                    AnyAction::Clock(command) => {
-                        let run = |host: &mut Host<'_>| host.keep_time(command, header.time_us);
-                        outcome(self.host_at(&context, &mut overlay, None, run))?;
-                        let timekeeping = &self.registry.timekeeping;
-                        self.position.clock_us = timekeeping.time_after(lsn, context.time_us);
-                        continue;
-                    }
-                };
-                let payload = match &action {
-                    Action::Module { digest, .. } if Some(*digest) != self.replaced => continue,
-                    Action::Module { payload, .. } => payload.clone(),
-                    Action::Host(command) => {
-                        guest = None;
-                        if let Some(command) = self.to_run(command) {
-                            self.host_at(&context, &mut overlay, None, |host| host.run(command))?;
-                        }
-                        continue;
-                    }
-                };
-                observer.begin_command(&context, &action, &self.registry);
-                overlay.savepoint();
-                let place = self.beside.as_deref();
-                let run = guest.get_or_insert_with(|| {
-                    command_run(&self.module, place, self.limits_for(reply), observer.tracer())
-                });
-                let at = (lsn, context.time_us);
-                let (accounts, description) = (&self.registry.accounts, self.module.description());
-                let allowed = check_module(accounts, &context.caller, description);
-                let (tried, Effects { events, jobs: changes, rules }) = match allowed {
-                    Ok(()) => run.apply(&mut overlay, context, &payload)?,
-                    Err(refusal) => (Outcome::Refused(refusal), Effects::default()),
-                };
-                self.registry.rules.change(&mut overlay, &description.name, &rules);
-                if !changes.is_empty() {
-                    jobs::change(self.registry.place_mut(place), &mut overlay, changes, at)?;
-                }
-                let (outcome, events, registry) = (&tried, &events, &self.registry);
-                let result =
-                    CommandResult { lsn, index, outcome, events, overlay: &overlay, registry };
-                observer.end_command(&result)?;
-                overlay.commit();
-                all.push(ComparedOutcome { lsn, index, payload, active: active.clone(), tried });
-            }
-            self.position.log_id = Some(entry.log_id);
-        }
-        self.state.commit(overlay.into_writes())?;
-        Ok(all)
-    }
-
     /// Returns the context for a read-only call of the module on the copy.
     pub fn read_call(&self, deadline: Instant) -> ReadCall {
         let (view, cancel) = (self.state.view(), Cancel::default());
@@ -484,10 +378,4 @@ impl Shadow {
         }
         Ok(written)
     }
-}
-
-/// Returns whether a command with this outcome never reached the active module.
-fn never_ran(outcome: &Outcome) -> bool {
-    use Rejection::{Malformed, ModuleChanged, NoModule, Stale};
-    matches!(outcome, Outcome::Rejected(ModuleChanged | NoModule | Stale | Malformed))
 }

@@ -39,7 +39,7 @@ impl Cluster {
         self.node.machine.view().place(AT).clone()
     }
 
-    fn value_of_b(&self, key: &str) -> Option<Bytes> {
+    pub(super) fn value_of_b(&self, key: &str) -> Option<Bytes> {
         let key = [&keys::space("b")[..], key.as_bytes()].concat();
         self.node.machine.view().store().get(&key).unwrap()
     }
@@ -50,7 +50,7 @@ impl Cluster {
     }
 }
 
-fn first_b() -> Guest {
+pub(super) fn first_b() -> Guest {
     Guest::written("b", "1.0.0", 1, &[])
 }
 
@@ -68,7 +68,7 @@ fn deactivate(name: &str) -> HostCommand {
 }
 
 /// Returns a cluster with the default module `m`, and `b` beside it.
-fn both() -> Cluster {
+pub(super) fn both() -> Cluster {
     let mut cluster = Cluster::started().at_fourth_level();
     cluster.put_beside(&first_b(), None);
     cluster

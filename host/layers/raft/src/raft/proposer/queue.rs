@@ -85,6 +85,7 @@ impl ProposalClass {
                 Self { module: action.module(), activates: action.activates(), ..plain }
             }
             AnyAction::Keyed(command) => Self { module: Some(command.digest), ..plain },
+            AnyAction::Batch(command) => Self { module: Some(command.digest), ..plain },
             AnyAction::Clock(command) => {
                 Self { precedes_time: matches!(command, ClockCommand::Pause { .. }), ..plain }
             }

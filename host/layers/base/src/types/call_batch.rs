@@ -1,0 +1,121 @@
+//! Many calls of a service in one command of the log. All of this belongs to level 9.
+//!
+//! A client pays once for the request, the request id and the idempotency key. The module gets each
+//! call as a command of its own, so it needs no code for batches.
+
+use bytes::Bytes;
+use quorate_wire::{Body, BodyPart, Codec, Failure, HttpAnswer, Reply, codec};
+
+use super::any_command::IdempotencyKey;
+use super::command::Action;
+use super::ids::ModuleDigest;
+use super::outcome::Outcome;
+
+/// A batch, as the log has it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct BatchCommand {
+    pub key: Option<IdempotencyKey>,
+    /// The module that has made the commands of the calls.
+    pub digest: ModuleDigest,
+    pub batch: CallBatch,
+}
+codec!(struct BatchCommand { key, digest, batch });
+
+/// The calls of a batch, in the order in which they run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct CallBatch {
+    /// True if the first call that fails undoes all others.
+    pub is_atomic: bool,
+    pub calls: Vec<BatchedCall>,
+}
+codec!(struct CallBatch { is_atomic, calls });
+
+/// One call of a batch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum BatchedCall {
+    /// The command that the module has made of the call.
+    Command(Bytes),
+    /// The call has no command, for example because an argument is wrong. The refusal is logged, so
+    /// that a repeated request gets the same results.
+    Refused(Failure),
+}
+codec!(enum BatchedCall { 0 = Command(payload), 1 = Refused(failure) });
+
+/// What has become of the calls of a batch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum BatchResults {
+    /// The outcome of each call.
+    Each(Vec<Outcome>),
+    /// The call at this position, counted from 0, has failed, and so an atomic batch has no effect.
+    Undone { position: u32, outcome: Outcome },
+}
+codec!(enum BatchResults { 0 = Each(outcomes), 1 = Undone { position, outcome } });
+
+impl BatchCommand {
+    /// Returns the batch as one command of its module, for those who only observe commands.
+    pub fn action(&self) -> Action {
+        Action::Module { digest: self.digest, payload: self.batch.pack().into() }
+    }
+}
+
+impl BatchResults {
+    /// Returns the outcome of the whole batch. Its reply is an HTTP answer, as that of any call of
+    /// a service, but the frontend of the client still has to turn the body into JSON.
+    pub fn to_outcome(&self) -> Outcome {
+        let answer =
+            HttpAnswer { body: vec![BodyPart::Bytes(self.pack())], ..HttpAnswer::new(200) };
+        Outcome::Applied(Reply::http(answer).pack().into())
+    }
+
+    /// Returns the results in the answer to a batch.
+    pub fn of_answer(answer: &HttpAnswer) -> Option<Self> {
+        let [BodyPart::Bytes(packed)] = &answer.body[..] else { return None };
+        Self::unpack(packed).ok()
+    }
+
+    /// Returns the results in the outcome of a batch, unless the batch failed as a whole.
+    pub fn of_outcome(outcome: &Outcome) -> Option<Self> {
+        let Outcome::Applied(reply) = outcome else { return None };
+        let Body::Http(answer) = Reply::unpack(reply).ok()?.body else { return None };
+        Self::of_answer(&answer)
+    }
+
+    /// Returns the outcomes that are known, each with the position of its call.
+    pub fn outcomes(&self) -> Vec<(usize, &Outcome)> {
+        match self {
+            Self::Each(outcomes) => outcomes.iter().enumerate().collect(),
+            Self::Undone { position, outcome } => vec![(*position as usize, outcome)],
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{AnyAction, Rejection};
+
+    /// A log can be read only as long as these bytes stay the same.
+    #[test]
+    fn the_bytes_of_a_batch_and_of_its_results_are_fixed() {
+        let refused = BatchedCall::Refused(Failure::new(7, "s", "m"));
+        let calls = vec![BatchedCall::Command(Bytes::from_static(b"p")), refused];
+        let key = Some(IdempotencyKey { text: "k".into(), request: [5; 32], floor: Some(8) });
+        let (digest, batch) = (ModuleDigest([7; 32]), CallBatch { is_atomic: true, calls });
+        let action = AnyAction::Batch(BatchCommand { key, digest, batch });
+        let calls = b"\x01\x02\x00\x01p\x01\x07\x01s\x01m";
+        let bytes = [&b"\x05\x01\x01k"[..], &[5; 32], &[1, 8], &[7; 32], calls].concat();
+        assert_eq!(action.pack(), bytes);
+        assert_eq!(AnyAction::unpack(&bytes), Ok(action));
+
+        let outcome = Outcome::Applied(Bytes::from_static(b"r"));
+        assert_eq!(BatchResults::Each(vec![outcome]).pack(), b"\x00\x01\x00\x01r");
+        let outcome = Outcome::Rejected(Rejection::Aborted);
+        let undone = BatchResults::Undone { position: 3, outcome: outcome.clone() };
+        assert_eq!(undone.pack(), [&[1, 3][..], &outcome.pack()].concat());
+        assert_eq!(BatchResults::of_outcome(&undone.to_outcome()), Some(undone));
+    }
+}

@@ -1,0 +1,128 @@
+//! Runs what a command of the log has for its module: one call, or a batch of them.
+//!
+//! The log and the dry run of a new version both use this file, so that they cannot differ.
+
+use quorate_wire::{Failure, errors};
+
+use crate::types::{AnyAction, BatchResults, BatchedCall, CallBatch, Level, Outcome, Rejection};
+use crate::wasm::{Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_MAX};
+
+/// The size of the results from which on the further calls of a batch do not run, in bytes. The
+/// state keeps the results as one reply. This limit changes outcomes, so it belongs to level 9.
+const RESULTS_BYTES_MAX: usize = REPLY_BYTES_MAX;
+
+/// Gives each call in an entry an index of its own.
+///
+/// A module may take the LSN and the index of its context for a unique, rising number. So the calls
+/// of a batch get consecutive indexes, and all later commands of the entry move up. Only the called
+/// code sees these indexes. Aborts, the change feed and positions count commands.
+#[derive(Clone, Copy, Default)]
+pub(super) struct CallIndexes {
+    /// The amount by which the present command moves up.
+    shift: u32,
+    /// The same for the next command.
+    next_shift: u32,
+}
+
+impl CallIndexes {
+    /// Goes on to the next command of the entry, whether that command will run or not.
+    pub fn advance(&mut self, action: &AnyAction) {
+        self.shift = self.next_shift;
+        if let AnyAction::Batch(command) = action {
+            let further_calls = command.batch.calls.len().saturating_sub(1);
+            self.next_shift += u32::try_from(further_calls).expect("an entry has limited bytes");
+        }
+    }
+
+    /// Returns the context of the present command as the called code sees it.
+    pub fn shifted(self, context: EntryContext) -> EntryContext {
+        EntryContext { index: context.index + self.shift, ..context }
+    }
+}
+
+/// Returns the outcome of a call that has run out of fuel only because earlier calls of its module
+/// have used up the fuel of the entry. Digests cover these words.
+pub(super) fn entry_is_full() -> Outcome {
+    let message =
+        "the module has used up its fuel for one log entry; nothing was changed. Try again";
+    Outcome::Refused(Failure::of(errors::BUSY, message))
+}
+
+/// Runs the calls of one command.
+pub(super) struct CallRunner<'a> {
+    pub run: &'a mut EntryRun,
+    pub overlay: &'a mut Overlay,
+    pub level: Level,
+    /// Is told of each call that has run, with its payload and the fuel that it has used.
+    pub note_call: &'a mut dyn FnMut(&mut EntryRun, &[u8], u64),
+}
+
+impl CallRunner<'_> {
+    /// Runs one call, as [`EntryRun::apply`] does.
+    pub fn call(
+        &mut self,
+        context: EntryContext,
+        payload: &[u8],
+    ) -> Result<(Outcome, Effects), Fault> {
+        let (fuel_before, is_short) = (self.run.fuel_left(), self.run.is_short_of_fuel());
+        let (outcome, effects) = self.run.apply(self.overlay, context, payload)?;
+        let fuel = fuel_before - self.run.fuel_left();
+        (self.note_call)(self.run, payload, fuel);
+
+        // The same call may fit into the next entry, so its client must not be told to give up.
+        let has_run_out = outcome == Outcome::Rejected(Rejection::OutOfFuel);
+        if is_short && has_run_out && self.level >= Level::NINTH {
+            return Ok((entry_is_full(), effects));
+        }
+        Ok((outcome, effects))
+    }
+
+    /// Runs the calls of a batch in order. Returns the effects of those whose writes stay.
+    pub fn batch(
+        &mut self,
+        context: &EntryContext,
+        batch: &CallBatch,
+    ) -> Result<(BatchResults, Effects), Fault> {
+        let (mut outcomes, mut effects) =
+            (Vec::with_capacity(batch.calls.len()), Effects::default());
+        let mut results_bytes = 0;
+
+        // A fault leaves this savepoint open, but it also drops the whole overlay.
+        self.overlay.savepoint();
+        for (position, call) in (0u32..).zip(&batch.calls) {
+            let outcome = match call {
+                BatchedCall::Refused(failure) => Outcome::Refused(failure.clone()),
+                BatchedCall::Command(_) if results_bytes >= RESULTS_BYTES_MAX => {
+                    Outcome::Rejected(Rejection::Limit)
+                }
+                BatchedCall::Command(payload) => {
+                    let (outcome, own) = self.call(context_of_call(context, position), payload)?;
+                    effects.events.extend(own.events);
+                    effects.jobs.extend(own.jobs);
+                    effects.rules.extend(own.rules);
+                    outcome
+                }
+            };
+
+            if batch.is_atomic && !matches!(outcome, Outcome::Applied(_)) {
+                self.overlay.rollback();
+                return Ok((BatchResults::Undone { position, outcome }, Effects::default()));
+            }
+            results_bytes += match &outcome {
+                Outcome::Applied(reply) => reply.len(),
+                Outcome::Refused(failure) => failure.message.len(),
+                Outcome::Rejected(_) => 0,
+            };
+            outcomes.push(outcome);
+        }
+        self.overlay.commit();
+        Ok((BatchResults::Each(outcomes), effects))
+    }
+}
+
+/// Returns the context of one call of a batch. Each call has a seed of its own, or else all calls
+/// would make the same UUIDs.
+fn context_of_call(of_batch: &EntryContext, position: u32) -> EntryContext {
+    let seed = blake3::keyed_hash(&of_batch.seed, &position.to_le_bytes()).into();
+    EntryContext { index: of_batch.index + position, seed, ..of_batch.clone() }
+}

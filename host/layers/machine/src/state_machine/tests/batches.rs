@@ -1,0 +1,118 @@
+//! Tests of batches: many calls of a module in one command.
+
+use quorate_wire::{Body, Codec, Failure, Reply, errors};
+
+use super::beside::{both, first_b};
+use super::cluster::*;
+use super::support::*;
+use crate::types::{
+    AnyAction, AnyCommand, BatchCommand, BatchResults, BatchedCall, CallBatch, Command,
+    HostCommand, IdempotencyKey, Level, Outcome, Rejection,
+};
+
+/// Returns a cluster at level 9, with the module `b` beside the default one.
+fn cluster() -> Cluster {
+    let mut cluster = both();
+    let raise = HostCommand::ChangeEpoch { from: Level::FOURTH, to: Level::NINTH };
+    assert_eq!(affected(&cluster.host(raise)), 1);
+    cluster
+}
+
+fn batch(is_atomic: bool, payloads: &[&str]) -> BatchCommand {
+    let call = |payload: &&str| BatchedCall::Command((*payload).to_owned().into());
+    let batch = CallBatch { is_atomic, calls: payloads.iter().map(call).collect() };
+    BatchCommand { key: None, digest: first_b().digest(), batch }
+}
+
+/// Applies commands in one entry.
+fn run(cluster: &mut Cluster, actions: impl IntoIterator<Item = AnyAction>) -> Vec<Outcome> {
+    let pack = |action| {
+        let Command { request, floor, caller, .. } = cluster.client.host(HostCommand::Set(vec![]));
+        AnyCommand { request, floor, caller, action }.pack().into()
+    };
+    let commands: Vec<_> = actions.into_iter().map(pack).collect();
+    let outcomes = cluster.node.outcomes(cluster.log.packed(&commands));
+    outcomes.into_iter().map(|(_, outcome)| outcome).collect()
+}
+
+fn results(cluster: &mut Cluster, command: BatchCommand) -> BatchResults {
+    BatchResults::of_outcome(&run(cluster, [AnyAction::Batch(command)])[0]).unwrap()
+}
+
+fn each(results: BatchResults) -> Vec<Outcome> {
+    let BatchResults::Each(outcomes) = results else { panic!("{results:?}") };
+    outcomes
+}
+
+fn replied(outcome: &Outcome) -> Vec<u8> {
+    let Outcome::Applied(reply) = outcome else { panic!("{outcome:?}") };
+    let Body::Bytes(bytes) = Reply::unpack(reply).unwrap().body else { panic!("{outcome:?}") };
+    bytes
+}
+
+#[test]
+fn each_call_fails_alone_and_has_its_own_fuel() {
+    let mut cluster = cluster();
+    let mut command = batch(false, &["pa1", "Fb2", "l", "Pc3", "pd4"]);
+    let wrong = Failure::of(errors::INVALID_ARGUMENT, "wrong");
+    command.batch.calls.push(BatchedCall::Refused(wrong.clone()));
+    let outcomes = each(results(&mut cluster, command));
+
+    assert_eq!(refusal(&outcomes[1]), "refused");
+    assert_eq!(outcomes[2..4], [Rejection::OutOfFuel, Rejection::Aborted].map(Outcome::Rejected));
+    assert_eq!(outcomes[5], Outcome::Refused(wrong));
+    let values = ["a", "b", "c", "d"].map(|key| cluster.value_of_b(key));
+    assert_eq!(values, [Some("1".into()), None, None, Some("4".into())]);
+}
+
+#[test]
+fn one_failure_undoes_the_rows_and_jobs_of_an_atomic_batch() {
+    let mut cluster = cluster();
+    let has_job =
+        |cluster: &Cluster| cluster.node.machine.view().place(Some("b")).first_job.is_some();
+    let undone = results(&mut cluster, batch(true, &["pa1", "qjpcv", "t", "pd4"]));
+    let outcome = Outcome::Rejected(Rejection::Aborted);
+    assert_eq!(undone, BatchResults::Undone { position: 2, outcome });
+    assert_eq!((cluster.value_of_b("a"), has_job(&cluster)), (None, false));
+
+    assert_eq!(each(results(&mut cluster, batch(true, &["pa1", "qjpcv"]))).len(), 2);
+    assert_eq!((cluster.value_of_b("a"), has_job(&cluster)), (Some("1".into()), true));
+}
+
+#[test]
+fn all_calls_of_an_entry_have_rising_indexes_and_seeds_of_their_own() {
+    let mut cluster = cluster();
+    let alone = || AnyAction::Plain(module(&first_b(), "c"));
+    let ended = run(&mut cluster, [alone(), AnyAction::Batch(batch(false, &["c"; 3])), alone()]);
+    let batched = each(BatchResults::of_outcome(&ended[1]).unwrap());
+    let calls = [&ended[0]].into_iter().chain(&batched).chain([&ended[2]]);
+    assert_eq!(calls.map(|call| replied(call)[8]).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
+
+    let seeds = each(results(&mut cluster, batch(false, &["a", "a"])));
+    assert_ne!(replied(&seeds[0]), replied(&seeds[1]));
+}
+
+#[test]
+fn a_call_that_finds_the_fuel_of_its_entry_used_up_may_try_again() {
+    let mut cluster = cluster();
+    let mut payloads = vec!["l"; 100];
+    payloads.push("pa1");
+    let outcomes = each(results(&mut cluster, batch(false, &payloads)));
+    assert_eq!(outcomes[99], Outcome::Rejected(Rejection::OutOfFuel));
+    assert!(matches!(&outcomes[100], Outcome::Refused(failure) if errors::BUSY.is(failure)));
+    assert_eq!(cluster.value_of_b("a"), None);
+}
+
+#[test]
+fn a_key_is_used_up_unless_a_trap_has_undone_its_batch() {
+    let mut cluster = cluster();
+    let mut is_repeated = |text: &str, payloads: &[&str]| {
+        let key = Some(IdempotencyKey { text: text.into(), request: [0; 32], floor: None });
+        let action = AnyAction::Batch(BatchCommand { key, ..batch(true, payloads) });
+        let ended = run(&mut cluster, [action.clone(), action]);
+        matches!(&ended[1], Outcome::Refused(failure) if errors::KEY_REUSED.is(failure))
+    };
+    assert!(is_repeated("applied", &["pa1"]));
+    assert!(is_repeated("refused", &["pa1", "f"]));
+    assert!(!is_repeated("trapped", &["pa1", "t"]));
+}

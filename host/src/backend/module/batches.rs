@@ -1,0 +1,220 @@
+//! Turns the request for a batch into one command, and the results of that command into JSON.
+//!
+//! The module evaluates each call as if it had come alone. `state_machine/apply/calls.rs` runs them.
+
+use std::sync::Arc;
+
+use quorate_wire::api::failure_json;
+use quorate_wire::{
+    Api, Body, BodyPart, Codec, Failure, HttpAnswer, HttpRequest, Reply, errors, method_and_path,
+};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use tokio::task::coop::consume_budget;
+
+use super::Services;
+use super::application::index_is_missing;
+use super::decide::Evaluated;
+use super::failures::rejected;
+use crate::backend::choice::chosen;
+use crate::session::{BATCH_CALLS_MAX, BATCH_PATH, Request, StatementContext, shortened};
+use crate::types::{
+    BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Level, Outcome, Rejection,
+};
+
+/// Maximum number of characters of an unknown name in an error.
+const NAME_CHARACTERS_MAX: usize = 100;
+
+/// The body of a request for a batch.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct BatchBody<'a> {
+    #[serde(default)]
+    atomic: bool,
+    #[serde(borrow)]
+    calls: Vec<CallBody<'a>>,
+}
+
+/// The arguments stay text, so that the module reads large numbers as exactly as in a single call.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct CallBody<'a> {
+    call: String,
+    #[serde(borrow)]
+    arguments: Option<&'a RawValue>,
+}
+
+/// Returns whether a request to a module with this interface is a batch.
+pub(super) fn is_batch(api: &Api, request: &Request) -> bool {
+    let Request::Http(packed) = request else { return false };
+    api.has_idempotency_keys
+        && !api.calls.is_empty()
+        && method_and_path(packed) == Some(("POST", BATCH_PATH))
+}
+
+fn invalid(message: String) -> Failure {
+    Failure::of(errors::INVALID_ARGUMENT, message)
+}
+
+fn parse(body: &[u8]) -> Result<BatchBody<'_>, Failure> {
+    // Editors on Windows begin a file with a byte order mark.
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    let batch: BatchBody<'_> = serde_json::from_slice(body).map_err(|error| {
+        let form = r#"{"atomic": false, "calls": [{"call": NAME, "arguments": {..}}, ..]}"#;
+        invalid(format!("a batch has the form {form}: {error}"))
+    })?;
+    match batch.calls.len() {
+        1..=BATCH_CALLS_MAX => Ok(batch),
+        count => Err(invalid(format!("a batch has 1 to {BATCH_CALLS_MAX} calls, not {count}"))),
+    }
+}
+
+/// Returns one call of a batch as a request of its own, with the headers of the batch.
+fn request_of(api: &Api, of_batch: &HttpRequest, call: &CallBody<'_>) -> Result<Request, Failure> {
+    match api.call(&call.call) {
+        Some(declared) if declared.is_command => {}
+        Some(query) => {
+            let name = &query.name;
+            return Err(invalid(format!("'{name}' is a query; a batch has only commands")));
+        }
+        None => {
+            // The log gets this message, so a long name must not make it long.
+            let name: String = call.call.chars().take(NAME_CHARACTERS_MAX).collect();
+            return Err(Failure::of(errors::NOT_FOUND, format!("there is no command '{name}'")));
+        }
+    }
+    let request = HttpRequest {
+        method: of_batch.method.clone(),
+        path: format!("/{}", call.call),
+        query: of_batch.query.clone(),
+        headers: of_batch.headers.clone(),
+        body: call.arguments.map_or("", RawValue::get).into(),
+    };
+    Ok(Request::Http(request.pack()))
+}
+
+impl Services {
+    /// Returns whether a request is a batch for the chosen module.
+    pub(super) fn is_batch(&self, context: &StatementContext, request: &Request) -> bool {
+        let view = self.cluster.machine().view();
+        let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
+        api.is_some_and(|api| is_batch(api, request))
+    }
+
+    /// Evaluates all calls of a batch on one state, so that one version of the module makes all
+    /// commands. The command of the result has the packed batch.
+    pub(super) async fn evaluate_batch(
+        &self,
+        context: &StatementContext,
+        request: &Request,
+    ) -> Result<(Evaluated, CallBatch), Failure> {
+        let view = self.cluster.machine().view();
+        let active = chosen(&view, &context.caller, context.module.as_deref())?;
+        let (Request::Http(packed), Some(api)) = (request, active.module.api()) else {
+            return Err(rejected(request, Rejection::ModuleChanged));
+        };
+        if view.level() < Level::NINTH {
+            let level = Level::NINTH;
+            let message = format!("batches need cluster version {level}; run `quorate upgrade`");
+            return Err(Failure::of(errors::UNSUPPORTED, message));
+        }
+        let http = HttpRequest::unpack(packed)
+            .map_err(|error| Failure::of(errors::MALFORMED, error.to_string()))?;
+        let body = parse(&http.body)?;
+
+        let mut whole = Evaluated::of_no_calls(view.clone(), active.digest);
+        let (mut calls, mut bytes) = (Vec::with_capacity(body.calls.len()), 0);
+        for call in &body.calls {
+            let command = match request_of(api, &http, call) {
+                Ok(request) => self.evaluate_call(context, Arc::new(request), &mut whole).await?,
+                Err(refusal) => Err(refusal),
+            };
+            let call =
+                command.map_err(shortened).map_or_else(BatchedCall::Refused, BatchedCall::Command);
+            bytes += match &call {
+                BatchedCall::Command(payload) => payload.len(),
+                BatchedCall::Refused(failure) => failure.message.len(),
+            };
+            if bytes > ENTRY_BYTES_MAX {
+                let message = format!(
+                    "the commands of a batch have at most {ENTRY_BYTES_MAX} bytes; send fewer at once"
+                );
+                return Err(Failure::of(errors::TOO_LARGE, message));
+            }
+            calls.push(call);
+
+            // A short evaluation never waits, so a long batch would keep its thread from others.
+            consume_budget().await;
+        }
+
+        let batch = CallBatch { is_atomic: body.atomic, calls };
+        Ok((whole.with_command(batch.pack().into()), batch))
+    }
+
+    /// Replaces the packed results in the reply to a batch by their JSON.
+    pub(super) async fn show_results(
+        &self,
+        context: &StatementContext,
+        request: &Request,
+        reply: &mut Reply,
+    ) -> Result<(), Failure> {
+        let unreadable =
+            || Failure::of(errors::OUTCOME_UNKNOWN, "the results of the batch cannot be read");
+        let Body::Http(answer) = &mut reply.body else { return Err(unreadable()) };
+        let shown = match BatchResults::of_answer(answer).ok_or_else(unreadable)? {
+            BatchResults::Each(outcomes) => {
+                let item = |outcome| match self.result_of(context, request, outcome) {
+                    Ok(json) => format!("{{\"result\":{json}}}"),
+                    Err(failure) => failure_json(&failure),
+                };
+                let items: Vec<_> = outcomes.into_iter().map(item).collect();
+                HttpAnswer::json(200, format!("{{\"results\":[{}]}}", items.join(",")))
+            }
+            BatchResults::Undone { position, outcome } => {
+                let failure =
+                    self.result_of(context, request, outcome).err().ok_or_else(unreadable)?;
+                let members = failure_json(&failure).split_off(1);
+                let json = format!("{{\"position\":{position},{members}");
+
+                // The module knows the status that the same call would have got alone.
+                let alone = self.render_failure(context.module.clone(), failure).await;
+                let alone = alone.ok_or_else(unreadable)?;
+                HttpAnswer { body: vec![BodyPart::Bytes(json.into())], ..alone }
+            }
+        };
+
+        // The answer has its position among the headers already.
+        answer.headers.extend(shown.headers);
+        (answer.status, answer.body) = (shown.status, shown.body);
+        Ok(())
+    }
+
+    /// Returns the JSON that a call has returned, or its error.
+    fn result_of(
+        &self,
+        context: &StatementContext,
+        request: &Request,
+        outcome: Outcome,
+    ) -> Result<String, Failure> {
+        match outcome {
+            Outcome::Applied(reply) => Ok(json_of(&reply).unwrap_or_else(|| "null".to_owned())),
+            Outcome::Refused(failure) => Err(shortened(failure)),
+            Outcome::Rejected(Rejection::Aborted) => {
+                Err(self.aborted(context, request, Rejection::Aborted.failure()))
+            }
+            // The call may have scanned a table in place of the index.
+            Outcome::Rejected(Rejection::OutOfFuel) if self.builds_index(context) => {
+                Err(index_is_missing())
+            }
+            Outcome::Rejected(rejection) => Err(rejected(request, rejection)),
+        }
+    }
+}
+
+/// Returns the body of a reply if that is JSON. A module that is written by hand may return
+/// anything, which must not break the results of the other calls.
+fn json_of(reply: &[u8]) -> Option<String> {
+    let Body::Http(answer) = Reply::unpack(reply).ok()?.body else { return None };
+    let [BodyPart::Bytes(body)] = &answer.body[..] else { return None };
+    serde_json::from_slice::<&RawValue>(body).ok().map(|json| json.get().to_owned())
+}
