@@ -51,6 +51,7 @@ mod flink;
 mod follow_ups;
 mod format2;
 mod greedy;
+mod grpc_calls;
 mod hot_swap;
 mod identity;
 mod initial_members;

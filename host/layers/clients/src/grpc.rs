@@ -1,9 +1,10 @@
-//! The gRPC server for clients: the service of `client.proto`, health checks and reflection.
+//! The gRPC server for clients: the services of `client.proto`, health checks and reflection.
 //!
 //! Modules get payloads unchanged. A statement runs in a new session, so it has the same
 //! meaning as on the MySQL port. Each call has its credentials, and a connection remembers the last
 //! login for a second: see [`session::credentials`](crate::session::credentials).
 
+mod calls;
 mod converse;
 mod convert;
 mod execute;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use converse::StreamedRequest;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};
 use login::Entrance;
@@ -30,6 +32,7 @@ use tower::ServiceBuilder;
 
 use crate::access::Authenticated;
 use crate::config::Port;
+use crate::proto::client::calls_server::CallsServer;
 use crate::proto::client::client_server::{Client as Service, ClientServer};
 use crate::proto::client::{
     ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse, InstallModuleRequest,
@@ -108,7 +111,7 @@ pub async fn serve(
         .register_encoded_file_descriptor_set(crate::proto::DESCRIPTORS)
         .build_v1()
         .expect("the descriptor set was made by our own build");
-    let service = ClientService { services: Arc::clone(&services), stop: stop.clone() };
+    let service = Arc::new(ClientService { services: Arc::clone(&services), stop: stop.clone() });
     let watched = Arc::clone(&services);
     let draining = async move { health::follow(reporter, &*watched, is_ready, stop).await };
     let incoming = incoming(listener, &services, Port::Rpc);
@@ -116,12 +119,15 @@ pub async fn serve(
     let counting = ServiceBuilder::new()
         .map_request(move |request| memory::count_request(request, &clients))
         .map_response(memory::keep_answer);
-    let service = ClientServer::new(service).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    let calls =
+        CallsServer::from_arc(Arc::clone(&service)).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    let service = ClientServer::from_arc(service).max_decoding_message_size(MESSAGE_BYTES_MAX);
     let open = Routes::new(health_service.max_decoding_message_size(OPEN_MESSAGE_BYTES_MAX))
         .add_service(reflection.max_decoding_message_size(OPEN_MESSAGE_BYTES_MAX))
         .prepare();
     // The service itself could only check a client after it has received the whole request.
-    let service = Entrance::new(service, open, services);
+    let others = Entrance::new(calls, open, Arc::clone(&services));
+    let service = Entrance::new(service, others, services);
     let served = tonic::transport::Server::builder()
         .layer(counting)
         .max_concurrent_streams(CALLS_MAX)
@@ -168,14 +174,7 @@ impl Service for ClientService {
         &self,
         request: Request<Streaming<ConverseRequest>>,
     ) -> Result<Response<Self::ConverseStream>, Status> {
-        let client = client(&request)?;
-        let undecoded = request.extensions().get::<Undecoded>().cloned();
-        let undecoded = undecoded.ok_or_else(|| Status::internal("the stream has no account"))?;
-        let (sessions, requests) = (self.services.sessions(), request.into_inner());
-        let begun = converse::converse(sessions, client, (requests, undecoded), self.stop.clone());
-        let mut response = Response::new(begun.map_err(|failure| status(&failure))?);
-        response.extensions_mut().insert(Sent(Arc::clone(&sessions.settings().memory)));
-        Ok(response)
+        self.begin_stream(request)
     }
 
     async fn install_module(
@@ -235,6 +234,21 @@ impl Service for ClientService {
 }
 
 impl ClientService {
+    /// Begins to execute the requests of a stream, and returns their answers.
+    fn begin_stream<R: StreamedRequest>(
+        &self,
+        request: Request<Streaming<R>>,
+    ) -> Result<Response<Replies<R::Response>>, Status> {
+        let client = client(&request)?;
+        let undecoded = request.extensions().get::<Undecoded>().cloned();
+        let undecoded = undecoded.ok_or_else(|| Status::internal("the stream has no account"))?;
+        let (sessions, requests) = (self.services.sessions(), request.into_inner());
+        let begun = converse::converse(sessions, client, (requests, undecoded), self.stop.clone());
+        let mut response = Response::new(begun.map_err(|failure| status(&failure))?);
+        response.extensions_mut().insert(Sent(Arc::clone(&sessions.settings().memory)));
+        Ok(response)
+    }
+
     /// Returns the login of a call that needs privileges on the cluster, if the user has them.
     async fn permit(
         &self,

@@ -1,4 +1,4 @@
-//! Executes the requests of a stream, for the call `Converse`.
+//! Executes the requests of a stream, for the calls `Converse` and `CallStream`.
 //!
 //! A task of its own runs all requests of a stream, and queues the answers. It never waits until
 //! the client reads them: a request that nobody polls could hold a lock that other clients need.
@@ -13,7 +13,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::{FuturesUnordered, poll_fn};
 use parking_lot::Mutex;
@@ -26,13 +25,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tonic::{Status, Streaming};
 
-use super::execute::execute;
 use super::memory::{STREAM_BYTES_FREE, Undecoded};
 use super::{Replies, status};
-use crate::proto::client::converse_response::Result as Outcome;
-use crate::proto::client::{
-    ConverseRequest, ConverseResponse, Error, ExecuteRequest, execute_request,
-};
 use crate::query::{Held, Memory};
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::{Protocol, QueryId, Trace};
@@ -43,21 +37,41 @@ const STREAM_BYTES_MAX: usize = 8 << 20;
 /// The memory that a request takes beside its data, in bytes.
 const REQUEST_BYTES: usize = 8 << 10;
 
+/// A message that a client sends on a stream, and that gets one answer.
+pub trait StreamedRequest: Message + Default + 'static {
+    type Response: Send + 'static;
+
+    /// Returns the number that the client has given the request.
+    fn id(&self) -> u64;
+
+    /// Returns the request with a copy of its bytes. Decoded bytes share the memory of the messages
+    /// that arrived with them, so a few would keep up to 2 MiB that nobody charges.
+    fn detached(self) -> Self;
+
+    /// Executes the request, unless its client was refused. Returns the answer, and the approximate
+    /// memory of the answer's data, in bytes.
+    fn answer(
+        self,
+        sessions: &Arc<Sessions>,
+        client: Result<Arc<CheckedClient>, Failure>,
+    ) -> impl Future<Output = (Self::Response, usize)> + Send;
+}
+
 /// An answer, and the charge for it and its request.
-type Queued = (Result<ConverseResponse, Status>, Held);
+type Queued<R> = (Result<<R as StreamedRequest>::Response, Status>, Held);
 
 /// The answers that the client has not taken yet.
-struct Unread {
-    answers: Mutex<UnboundedReceiver<Queued>>,
+struct Unread<R: StreamedRequest> {
+    answers: Mutex<UnboundedReceiver<Queued<R>>>,
     /// Notified when the client has taken an answer.
     taken: Notify,
 }
 
 /// A stream of requests.
-struct Conversation {
+struct Conversation<R: StreamedRequest> {
     /// The id of the call, with which the id of each request begins.
     id: QueryId,
-    requests: Streaming<ConverseRequest>,
+    requests: Streaming<R>,
     undecoded: Undecoded,
     sessions: Arc<Sessions>,
     /// The session of the stream. Each statement runs in another one, because a session runs one
@@ -65,8 +79,8 @@ struct Conversation {
     session: Session,
     /// The client, with the roles that its user had at the last request.
     client: Arc<CheckedClient>,
-    answers: UnboundedSender<Queued>,
-    unread: Arc<Unread>,
+    answers: UnboundedSender<Queued<R>>,
+    unread: Arc<Unread<R>>,
     /// The account for requests and answers.
     memory: Arc<Memory>,
     /// Cancelled when the frontend stops.
@@ -78,18 +92,18 @@ struct Conversation {
 ///
 /// # Errors
 /// As [`Sessions::open`].
-pub fn converse(
+pub fn converse<R: StreamedRequest>(
     sessions: &Arc<Sessions>,
     client: Arc<CheckedClient>,
-    (requests, undecoded): (Streaming<ConverseRequest>, Undecoded),
+    (requests, undecoded): (Streaming<R>, Undecoded),
     stop: CancellationToken,
-) -> Result<Replies<ConverseResponse>, Failure> {
+) -> Result<Replies<R::Response>, Failure> {
     let mut session = sessions.open(client.peer.address)?;
     session.admit(client.login.clone());
     let clients = &sessions.settings().memory;
     let memory = clients.part("memory that a stream can have", usize::MAX, STREAM_BYTES_FREE);
     let (answers, queue) = unbounded_channel();
-    let unread = Arc::new(Unread { answers: Mutex::new(queue), taken: Notify::new() });
+    let unread = Arc::new(Unread::<R> { answers: Mutex::new(queue), taken: Notify::new() });
     let conversation = Conversation {
         id: Trace::current_id().unwrap_or_else(QueryId::random),
         requests,
@@ -111,11 +125,8 @@ pub fn converse(
     Ok(poll_fn(take).boxed())
 }
 
-impl Unread {
-    fn poll_take(
-        &self,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<ConverseResponse, Status>>> {
+impl<R: StreamedRequest> Unread<R> {
+    fn poll_take(&self, context: &mut Context<'_>) -> Poll<Option<Result<R::Response, Status>>> {
         let queued = ready!(self.answers.lock().poll_recv(context));
         let answer = queued.map(|(answer, _charge)| answer);
         self.taken.notify_one();
@@ -142,7 +153,7 @@ impl Unread {
     }
 }
 
-impl Conversation {
+impl<R: StreamedRequest> Conversation<R> {
     /// Runs the stream. Its session exists until the client has taken all answers, so that `KILL`
     /// and `wait_timeout` also free the memory of answers that nobody reads.
     async fn run(mut self) {
@@ -191,25 +202,19 @@ impl Conversation {
                     Err(status(&Failure::of(errors::IDLE_TOO_LONG, reason)))
                 }
             };
-            let ConverseRequest { id, request } = match sent {
+            let request = match sent {
                 Ok(Some(request)) => request,
                 ended => break ended.map(drop),
             };
             is_idle = false;
             self.undecoded.release();
-            let request = detached(request.unwrap_or_default());
+            let (id, request) = (request.id(), request.detached());
             let mut held = Held::existing(&self.memory, REQUEST_BYTES);
             let client = self.admit(&request, &mut held);
             let refusal = client.as_ref().err().map(status);
             let operation = Protocol::Grpc.operation("other");
             let trace = Trace::begin(self.sessions.requests(), operation, self.id.part(id), None);
-            running.push(trace.scope(answer(
-                Arc::clone(&self.sessions),
-                client,
-                id,
-                request,
-                held,
-            )));
+            running.push(trace.scope(answer(Arc::clone(&self.sessions), client, request, held)));
             if let Some(refusal) = refusal
                 && self.session.is_released()
             {
@@ -223,11 +228,7 @@ impl Conversation {
     }
 
     /// Charges the data of a request. Returns its client, with the roles that the user has now.
-    fn admit(
-        &mut self,
-        request: &ExecuteRequest,
-        held: &mut Held,
-    ) -> Result<Arc<CheckedClient>, Failure> {
+    fn admit(&mut self, request: &R, held: &mut Held) -> Result<Arc<CheckedClient>, Failure> {
         held.grow(request.encoded_len())?;
         let caller = self.session.caller()?;
         let CheckedClient { peer, login } = &*self.client;
@@ -239,56 +240,33 @@ impl Conversation {
     }
 
     /// Queues an answer.
-    fn put(&self, answer: Queued) {
+    fn put(&self, answer: Queued<R>) {
         // Fails if the client has left. Then this task is about to end.
         let _ = self.answers.send(answer);
     }
 }
 
 /// Waits until the stream has room for another request, and then for the request.
-async fn next(
-    requests: &mut Streaming<ConverseRequest>,
+async fn next<R: StreamedRequest>(
+    requests: &mut Streaming<R>,
     memory: &Memory,
-    unread: &Unread,
-) -> Result<Option<ConverseRequest>, Status> {
+    unread: &Unread<R>,
+) -> Result<Option<R>, Status> {
     while memory.used() > STREAM_BYTES_MAX {
         unread.taken.notified().await;
     }
     requests.message().await
 }
 
-/// Returns the request with a copy of its payload. The decoded payload shares the memory of the
-/// messages that arrived with it, so a small one would keep up to 2 MiB that nobody charges.
-fn detached(mut request: ExecuteRequest) -> ExecuteRequest {
-    if let Some(execute_request::Request::Payload(payload)) = &mut request.request {
-        *payload = Bytes::copy_from_slice(payload);
-    }
-    request
-}
-
 /// Executes a request, unless it was refused. The result keeps the charge for the request, and adds
 /// that for the answer.
-async fn answer(
+async fn answer<R: StreamedRequest>(
     sessions: Arc<Sessions>,
     client: Result<Arc<CheckedClient>, Failure>,
-    id: u64,
-    request: ExecuteRequest,
+    request: R,
     mut held: Held,
-) -> Queued {
-    let executed = match client {
-        Ok(client) => execute(&sessions, &client, request).await,
-        Err(failure) => Err(failure),
-    };
-    let result = match executed {
-        Ok((response, bytes)) => {
-            held.raise(bytes);
-            Outcome::Response(response)
-        }
-        Err(failure) => {
-            let status = status(&failure);
-            let message = status.message().to_owned();
-            Outcome::Error(Error { code: status.code() as u32, message })
-        }
-    };
-    (Ok(ConverseResponse { id, result: Some(result) }), held)
+) -> Queued<R> {
+    let (response, bytes) = request.answer(&sessions, client).await;
+    held.raise(bytes);
+    (Ok(response), held)
 }

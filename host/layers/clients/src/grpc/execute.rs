@@ -3,11 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
 
-use super::convert;
-use crate::proto::client::{ExecuteRequest, ExecuteResponse, execute_request};
+use super::converse::StreamedRequest;
+use super::{convert, status};
+use crate::proto::client::converse_response::Result as Outcome;
+use crate::proto::client::{
+    ConverseRequest, ConverseResponse, Error, ExecuteRequest, ExecuteResponse, execute_request,
+};
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::Trace;
 use crate::session::{self, Answer, Consistency, Sessions, Statement, StatementContext, Steps};
@@ -15,6 +20,11 @@ use crate::types::{Generation, LogPosition, Lsn};
 
 /// The timeout of a request that sets none.
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(300);
+
+/// Returns the time limit that the field `timeout_ms` of a request stands for.
+pub fn timeout_of(timeout_ms: u32) -> Duration {
+    if timeout_ms == 0 { TIMEOUT_DEFAULT } else { Duration::from_millis(timeout_ms.into()) }
+}
 
 /// Executes a request. Returns the answer, and the approximate memory of its rows or bytes, in
 /// bytes. If the future is dropped, the work is cancelled, but a command that was already proposed
@@ -33,16 +43,49 @@ pub async fn execute(
     Ok((convert::response(answer, sessions.settings().generation), bytes))
 }
 
+impl StreamedRequest for ConverseRequest {
+    type Response = ConverseResponse;
+
+    fn id(&self) -> u64 {
+        self.id
+    }
+
+    fn detached(mut self) -> Self {
+        let content = self.request.as_mut().and_then(|request| request.request.as_mut());
+        if let Some(execute_request::Request::Payload(payload)) = content {
+            *payload = Bytes::copy_from_slice(payload);
+        }
+        self
+    }
+
+    async fn answer(
+        self,
+        sessions: &Arc<Sessions>,
+        client: Result<Arc<CheckedClient>, Failure>,
+    ) -> (ConverseResponse, usize) {
+        let executed = match client {
+            Ok(client) => execute(sessions, &client, self.request.unwrap_or_default()).await,
+            Err(failure) => Err(failure),
+        };
+        let (result, bytes) = match executed {
+            Ok((response, bytes)) => (Outcome::Response(response), bytes),
+            Err(failure) => {
+                let status = status(&failure);
+                let message = status.message().to_owned();
+                (Outcome::Error(Error { code: status.code() as u32, message }), 0)
+            }
+        };
+        (ConverseResponse { id: self.id, result: Some(result) }, bytes)
+    }
+}
+
 async fn run(
     sessions: &Arc<Sessions>,
     client: &CheckedClient,
     request: ExecuteRequest,
 ) -> Result<Answer, Failure> {
     let consistency = convert::consistency(request.consistency());
-    let timeout = match request.timeout_ms {
-        0 => TIMEOUT_DEFAULT,
-        ms => Duration::from_millis(ms.into()),
-    };
+    let timeout = timeout_of(request.timeout_ms);
     let database = Some(request.database).filter(|name| !name.is_empty());
     let module = Some(request.module.to_ascii_lowercase()).filter(|name| !name.is_empty());
     let (generation, lsn) = (Generation(request.wait_generation), Lsn(request.wait_lsn));

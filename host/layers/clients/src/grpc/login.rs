@@ -11,7 +11,6 @@ use tonic::body::Body;
 use tonic::codegen::http::request::Parts;
 use tonic::codegen::http::{Request, Response};
 use tonic::server::NamedService;
-use tonic::service::Routes;
 use tower::Service;
 
 use super::status;
@@ -23,22 +22,22 @@ use crate::session::front::forwarded;
 use crate::session::trace::{Protocol, TimedStage, Trace};
 
 /// Passes calls on to two kinds of services. The main one only gets the calls of trusted clients
-/// that could log in. It finds the client among the extensions of each request. The open ones
-/// get all other calls.
+/// that could log in. It finds the client among the extensions of each request. All other calls
+/// go on to another entrance, or to the services that are open to every client.
 ///
 /// tonic's router could contain the main service, too, but it would allocate memory and box the
 /// bodies several times for each call.
 #[derive(Clone)]
-pub struct Entrance<S> {
+pub struct Entrance<S, O> {
     main: S,
-    open: Routes,
+    others: O,
     proxies: Proxies,
     services: Arc<dyn FrontendServices>,
 }
 
-impl<S: NamedService> Entrance<S> {
-    pub fn new(main: S, open: Routes, services: Arc<dyn FrontendServices>) -> Self {
-        Self { main, open, proxies: services.config().proxies(), services }
+impl<S: NamedService, O> Entrance<S, O> {
+    pub fn new(main: S, others: O, services: Arc<dyn FrontendServices>) -> Self {
+        Self { main, others, proxies: services.config().proxies(), services }
     }
 
     /// Returns whether a call of this path, such as `/package.Service/Method`, is for the main
@@ -49,24 +48,26 @@ impl<S: NamedService> Entrance<S> {
     }
 }
 
-impl<S> Service<Request<Body>> for Entrance<S>
+impl<S, O> Service<Request<Body>> for Entrance<S, O>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S: NamedService + Clone + Send + 'static,
     S::Future: Send,
+    O: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
+    O::Future: Send + 'static,
 {
     type Response = Response<Body>;
     type Error = Infallible;
     type Future = BoxFuture<'static, Result<Response<Body>, Infallible>>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        ready!(Service::<Request<Body>>::poll_ready(&mut self.open, context))?;
+        ready!(self.others.poll_ready(context))?;
         self.main.poll_ready(context)
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         if !Self::is_main(request.uri().path()) {
-            return self.open.call(request).boxed();
+            return self.others.call(request).boxed();
         }
         // Only the service that `poll_ready` has asked may be called.
         let next = self.main.clone();
@@ -101,6 +102,7 @@ where
 fn operation(path: &str) -> &'static str {
     match path.rsplit('/').next() {
         Some("Converse") => "converse",
+        Some("CallStream") => "call_stream",
         Some("InstallModule") => "install_module",
         Some("SaveSnapshot") => "save_snapshot",
         Some("Subscribe") => "subscribe",

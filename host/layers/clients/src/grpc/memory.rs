@@ -18,8 +18,8 @@ use super::{MESSAGE_BYTES_MAX, status};
 use crate::query::{Held, Memory};
 use crate::session::keep_with;
 
-/// The end of the path of a call whose requests are executed while it lasts.
-const STREAM: &str = "/Converse";
+/// The ends of the paths of the calls whose requests are executed while the call lasts.
+const STREAMS: [&str; 2] = ["/Converse", "/CallStream"];
 /// The memory of a stream, in bytes, that is not charged to all clients. So small requests still
 /// work while other clients use up the memory.
 pub const STREAM_BYTES_FREE: usize = 64 << 10;
@@ -78,7 +78,7 @@ pub struct Sent(pub Arc<Memory>);
 
 /// Charges `memory` with the data of a request.
 pub fn count_request(mut request: Request<Body>, memory: &Arc<Memory>) -> Request<Body> {
-    let held = if request.uri().path().ends_with(STREAM) {
+    let held = if STREAMS.iter().any(|end| request.uri().path().ends_with(end)) {
         let limit = "data that a request can have";
         let undecoded = memory.part(limit, 2 * MESSAGE_BYTES_MAX, STREAM_BYTES_FREE);
         request.extensions_mut().insert(Undecoded(Arc::clone(&undecoded)));

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, FusedFuture};
 use parking_lot::Mutex;
+use quorate_wire::api::failure_json;
 use quorate_wire::{
     Body, BodyPart, Codec, Failure, Header, HttpAnswer, HttpRequest, Reply, errors,
 };
@@ -86,7 +87,7 @@ impl HttpTally {
 impl HttpReply {
     /// Puts the contents of documents and keys into an answer. `documents` are in the order of its
     /// parts.
-    fn new(answer: HttpAnswer, documents: Vec<Bytes>) -> Self {
+    pub(crate) fn new(answer: HttpAnswer, documents: Vec<Bytes>) -> Self {
         let mut documents = documents.into_iter();
         let body = answer.body.into_iter().filter_map(|part| match part {
             BodyPart::Bytes(bytes) => Some(bytes.into()),
@@ -241,6 +242,20 @@ impl Sessions {
     pub async fn http_failure_at(&self, path: &str, failure: Failure) -> HttpReply {
         let backend = self.backend();
         let module = named(path).map(|(name, _)| name).filter(|name| backend.has_path(name));
+        self.failure_of(module, failure).await
+    }
+
+    /// Returns the answer to a call over gRPC that failed. Its body is always the JSON of a
+    /// service's error, also if the module is not active or is no service.
+    pub(crate) async fn call_failure(&self, module: Option<&str>, failure: Failure) -> HttpReply {
+        let failure = shortened(repeatable(failure));
+        let body = vec![failure_json(&failure).into()];
+        HttpReply { body, ..self.failure_of(module, failure).await }
+    }
+
+    /// Lets a module, or the default one, turn a failure into an answer.
+    async fn failure_of(&self, module: Option<&str>, failure: Failure) -> HttpReply {
+        let backend = self.backend();
         let failure = shortened(repeatable(failure));
         let message = failure.message.clone();
         let status = match module {

@@ -13,7 +13,10 @@ use tonic::{Code, Request};
 use super::*;
 use crate::grpc::serve;
 use crate::proto::client::client_client::ClientClient;
-use crate::proto::client::execute_response;
+use crate::proto::client::converse_response::Result as Outcome;
+use crate::proto::client::{
+    ConverseRequest, ConverseResponse, ExecuteRequest, execute_request, execute_response,
+};
 use crate::session::credentials::fixture::DB_ADMIN;
 use crate::session::fake::{Fake, FakeServices};
 
