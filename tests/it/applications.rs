@@ -253,6 +253,8 @@ fn a_command_that_lacks_fuel_succeeds_with_the_setting_that_its_error_names() {
         client.ok("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'Seats=90000000'); SHOW WARNINGS");
     assert!(warned.text.contains("no module 'Seats' is active"), "{}", warned.text);
     client.ok("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'seats=90000000')");
+    client.error("ADMIN SET FRONTEND CONFIG ('module_quota' = 'seats=1')", "10000000 to");
+    client.ok("ADMIN SET FRONTEND CONFIG ('module_quota' = 'seats=900000000')");
     client.ok(fill);
     let shown = client.ok("SHOW MODULE 'seats@1.0.0'");
     assert_eq!(shown.cell(("Property", "FuelPerCommand"), "Value"), Some("90000000"));

@@ -12,7 +12,7 @@ use tokio::time::timeout_at;
 use super::{Services, backups};
 use crate::config::{Config, DynamicConfig, Foreign, KEYS, Scope, SetError};
 use crate::session::{Answer, SAVE, StatementContext};
-use crate::state_machine::{MODULE_FUEL, MachineView};
+use crate::state_machine::{MODULE_FUEL, MODULE_QUOTA, MachineView};
 use crate::types::{HostCommand, Level};
 
 /// Maximum number of keys in one statement.
@@ -63,6 +63,12 @@ impl Services {
         }
         if let Some((_, value)) = checked.iter().find(|(key, _)| key == MODULE_FUEL) {
             warnings.extend(check_module_fuel(&self.cluster.machine().view(), value)?);
+        }
+        if let Some((_, value)) = checked.iter().find(|(key, _)| key == MODULE_QUOTA) {
+            let unaffected = self.cluster.machine().view().unaffected_by_quota(value);
+            let unaffected =
+                unaffected.map_err(|why| Failure::of(errors::INVALID_VARIABLE_VALUE, why))?;
+            warnings.extend(unaffected.into_iter().map(is_not_beside));
         }
         self.check_backups(context, &checked).await?;
         if backup_location(&checked).is_some() {
@@ -133,13 +139,14 @@ fn check_module_fuel(view: &MachineView, value: &str) -> Result<Vec<Warning>, Fa
         let advice = "run `quorate upgrade` first";
         return Err(failed(format!("{MODULE_FUEL} needs cluster version {level}; {advice}")));
     }
-    let warning = |name| Warning {
-        code: errors::OTHER.number,
-        message: format!(
-            "no module '{name}' is active beside the default one; SHOW MODULES lists them"
-        ),
-    };
-    Ok(view.unaffected_by_fuel(value).into_iter().map(warning).collect())
+    Ok(view.unaffected_by_fuel(value).into_iter().map(is_not_beside).collect())
+}
+
+/// Returns the warning for a name in a setting for modules beside the default one.
+fn is_not_beside(name: &str) -> Warning {
+    let message =
+        format!("no module '{name}' is active beside the default one; SHOW MODULES lists them");
+    Warning { code: errors::OTHER.number, message }
 }
 
 /// Removes the keys that only StarRocks has, and returns a warning for each.

@@ -42,6 +42,7 @@ mod layout;
 mod machine_code;
 mod mark;
 mod module_fuel;
+mod module_quota;
 mod modules;
 mod place;
 mod position;
@@ -107,6 +108,8 @@ pub use layout::{RowChange, Weight};
 pub use mark::read_mark;
 #[doc(hidden)]
 pub use module_fuel::MODULE_FUEL;
+#[doc(hidden)]
+pub use module_quota::MODULE_QUOTA;
 use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
 pub use place::{

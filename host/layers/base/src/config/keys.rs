@@ -192,6 +192,7 @@ pub const KEYS: &[Key] = &[
     cluster(Flag, "allow_colocated", "false", "whether two frontends may share a machine"),
     cluster(Flag, "change_feed", "true", "whether changes are recorded for subscribers"),
     cluster(Text, "module_fuel", "", "more fuel for modules beside the default one: name=units;.."),
+    cluster(Text, "module_quota", "", "work per second for modules beside others: name=units;.."),
     cluster(Text, "module_trusted_keys", "", "minisign public keys, separated by ;, for modules"),
     cluster(Flag, "require_module_signatures", "false", "whether modules must have a signature"),
 ];

@@ -4,6 +4,7 @@
 //! like any unknown setting. A value that is not valid raises nothing.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use quorate_wire::Limits;
 use quorate_wire::fuel::{BESIDE_MAX, RAISED_MAX};
@@ -19,11 +20,19 @@ pub const MODULE_FUEL: &str = "module_fuel";
 
 /// Returns the fuel by the name of the module, or `None` if the value is not valid.
 pub(super) fn parse(value: &str) -> Option<BTreeMap<&str, u64>> {
+    units_by_module(value, BESIDE_MAX..=RAISED_MAX)
+}
+
+/// Parses a setting that gives single modules a number of units within a range.
+pub(super) fn units_by_module(
+    value: &str,
+    allowed: RangeInclusive<u64>,
+) -> Option<BTreeMap<&str, u64>> {
     let mut fuel = BTreeMap::new();
     for item in value.split([';', ',']).map(str::trim_ascii).filter(|item| !item.is_empty()) {
         let (name, units) = item.split_once('=')?;
         let (name, units) = (name.trim_ascii(), units.trim_ascii().parse::<u64>().ok()?);
-        let is_allowed = !name.is_empty() && (BESIDE_MAX..=RAISED_MAX).contains(&units);
+        let is_allowed = !name.is_empty() && allowed.contains(&units);
         if !is_allowed || fuel.insert(name, units).is_some() {
             return None;
         }

@@ -4,6 +4,7 @@
 //! Applying only writes to this memory, and a restart empties it. The layers above the log read it
 //! to decide when they propose. Work is counted in units of fuel, so it depends on no clock.
 
+mod company;
 mod trial;
 mod users;
 
@@ -12,6 +13,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+#[doc(hidden)]
+pub use self::company::ContestedWork;
 #[doc(hidden)]
 pub use self::trial::Tried;
 #[doc(hidden)]
@@ -52,6 +55,7 @@ pub struct Spent {
 pub struct Work {
     modules: Arc<Mutex<BTreeMap<String, [Spent; 2]>>>,
     users: UserWork,
+    contested: ContestedWork,
 }
 
 /// Returns the work of a call that has used `fuel`, and has added `bytes` to the log and the state.
@@ -106,6 +110,7 @@ impl Work {
         time_us: u64,
         cost: CommandCost,
     ) {
+        self.contested.note(place, time_us, cost.work());
         match place {
             Some(module) => self.add(module, WorkKind::Command, cost.work(), cost.calls.max(1)),
             None => self.users.note(user, time_us, cost.work()),
@@ -132,6 +137,12 @@ impl Machine {
     /// Returns the work that this process has done for a module, whichever frontend proposed it.
     pub fn spent(&self, module: &str, kind: WorkKind) -> Spent {
         self.shared.modules.work.spent(module, kind)
+    }
+
+    /// Returns the work that modules have caused while other modules had commands too.
+    #[doc(hidden)]
+    pub fn contested_work(&self) -> &ContestedWork {
+        &self.shared.modules.work.contested
     }
 
     /// Returns the work that this process has done for the users of the default module.

@@ -44,6 +44,11 @@ impl Budget {
         Self { debt_time, ..self }
     }
 
+    /// Changes the work that is added in each second.
+    pub fn set_rate(&mut self, rate: u64) {
+        self.rate = i128::from(rate);
+    }
+
     /// Returns the work that is set aside.
     pub fn reserved(&self) -> i128 {
         self.reserved

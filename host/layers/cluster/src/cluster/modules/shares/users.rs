@@ -12,7 +12,7 @@ use quorate_wire::roles::ROOT_ROLE;
 use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, timeout_at};
 
-use super::{Admitted, Budget, Share};
+use super::{Admitted, Budget, IN_FLIGHT_MAX, Share};
 use crate::cluster::Cluster;
 use crate::state_machine::{UserWork, excess};
 use crate::types::Caller;
@@ -117,7 +117,8 @@ impl UserShare {
                 _ => Ok(excess(work)),
             }
         };
-        let admitted = timeout_at(deadline, self.share.enter(decide)).await.ok().flatten();
+        let admitted =
+            timeout_at(deadline, self.share.enter(|| IN_FLIGHT_MAX, decide)).await.ok().flatten();
         admitted.map(Some).ok_or_else(|| {
             let message = "your large changes have used up your quota; nothing was changed. Send \
                            fewer at once, or raise query_timeout";
