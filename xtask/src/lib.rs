@@ -54,7 +54,7 @@ pub struct Module {
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
 /// The Rust modules and rules of this repository, including the other versions that tests activate.
-pub const MODULES: [Module; 15] = [
+pub const MODULES: [Module; 16] = [
     CATALOG,
     Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "kv", variant: None, features: &[] },
@@ -65,6 +65,7 @@ pub const MODULES: [Module; 15] = [
     Module { name: "seats", variant: None, features: &[] },
     Module { name: "seats", variant: Some("0.2.0"), features: &["by-hand"] },
     Module { name: "seats", variant: Some("2.0.0"), features: &["v2"] },
+    Module { name: "bank", variant: None, features: &[] },
     Module { name: "faulty", variant: None, features: &[] },
     Module { name: "faulty", variant: Some("2.0.0"), features: &["schema2"] },
     Module { name: "faulty", variant: Some("2.0.1"), features: &["stepped"] },

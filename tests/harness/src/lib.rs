@@ -58,6 +58,8 @@ pub mod modules {
     pub const SEATS_BY_HAND: &str = env!("MODULE_SEATS_0_2_0");
     /// Its version 2.0.0, which changes incompatibly.
     pub const SEATS_2: &str = env!("MODULE_SEATS_2_0_0");
+    /// The service of the benchmark, which moves money between accounts.
+    pub const BANK: &str = env!("MODULE_BANK");
     /// A module that misbehaves on request.
     pub const FAULTY: &str = env!("MODULE_FAULTY");
     /// The same module with another schema.
