@@ -1,7 +1,9 @@
 //! The connection to a frontend's gRPC port.
 
 pub mod address;
+pub mod calls;
 pub mod conversation;
+mod multiplexer;
 pub mod tls;
 
 use std::net::{IpAddr, SocketAddr};
@@ -12,6 +14,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use quorate::mysql::client as mysql;
+use quorate::proto::client::calls_client::CallsClient;
 use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Rows, execute_request, execute_response,
@@ -32,9 +35,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
 /// The beginning of an address that is called with TLS.
 const HTTPS: &str = "https://";
+/// The name by which a request chooses the default module.
+pub const DEFAULT_MODULE: &str = "";
 
 /// A client of one frontend's gRPC port.
 pub type Client = ClientClient<InterceptedService<Channel, Authorization>>;
+/// A client that calls services at one frontend's gRPC port.
+pub type ServiceClient = CallsClient<InterceptedService<Channel, Authorization>>;
 
 /// The frontends that a command may connect to.
 #[derive(Args, Clone)]
@@ -129,6 +136,19 @@ impl Connector {
     /// Fails with the exit code for wrong usage if a password or token would be sent to another
     /// machine in clear text.
     pub async fn connect(&self, address: &str) -> Result<Client, Exit> {
+        let channel = self.channel(address).await?;
+        let client = ClientClient::with_interceptor(channel, self.authorization.clone());
+        Ok(client.max_decoding_message_size(MESSAGE_BYTES_MAX))
+    }
+
+    /// Works like [`connect`](Self::connect), for the calls of services.
+    pub async fn connect_to_services(&self, address: &str) -> Result<ServiceClient, Exit> {
+        let channel = self.channel(address).await?;
+        let client = CallsClient::with_interceptor(channel, self.authorization.clone());
+        Ok(client.max_decoding_message_size(MESSAGE_BYTES_MAX))
+    }
+
+    async fn channel(&self, address: &str) -> Result<Channel, Exit> {
         let (host, is_tls) = self.target(address);
         let channel = if is_tls {
             let tls = self.tls().map_err(Exit::usage)?;
@@ -147,9 +167,7 @@ impl Connector {
             }
             channel.ok_or_else(|| anyhow!("{address} does not answer"))
         };
-        let channel = channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
-        let client = ClientClient::with_interceptor(channel, self.authorization.clone());
-        Ok(client.max_decoding_message_size(MESSAGE_BYTES_MAX))
+        channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))
     }
 
     /// Returns `address` without its scheme, and whether to use TLS.
@@ -253,7 +271,19 @@ pub async fn execute_with(
     consistency: Consistency,
     timeout: Duration,
 ) -> anyhow::Result<ExecuteResponse> {
+    execute_in(client, DEFAULT_MODULE, statement, consistency, timeout).await
+}
+
+/// Works like [`execute_with`], for a statement of the module with this name.
+pub async fn execute_in(
+    client: &mut Client,
+    module: &str,
+    statement: &str,
+    consistency: Consistency,
+    timeout: Duration,
+) -> anyhow::Result<ExecuteResponse> {
     let request = ExecuteRequest {
+        module: module.to_owned(),
         request: Some(execute_request::Request::Statement(statement.to_owned())),
         consistency: consistency.into(),
         timeout_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),

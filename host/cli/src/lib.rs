@@ -54,6 +54,8 @@ use std::num::NonZero;
 #[cfg(feature = "lake")]
 pub use bench::Appends;
 use clap::{Parser, Subcommand};
+#[doc(hidden)]
+pub use client::calls;
 pub use client::conversation::Conversation;
 pub use client::tls;
 use futures_util::FutureExt;
