@@ -1,14 +1,15 @@
-//! `quorate bench` measures clusters and leaves nothing behind.
+//! `quorate bench` measures clusters, and leaves nothing behind but the writes of a service's call.
 
 use std::process::{Command, Stdio};
 
 use quorate::faults::COMPILED_MODULES;
+use quorate_tests::application::Application;
 use quorate_tests::{
     Cluster, Ended, Frontend, binary, compiled_modules, eventually, free_dev_ports, lake, modules,
     run_program, send_signal,
 };
 use rustix::process::Signal;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Returns the arguments for a short measurement of all frontends.
 fn bench(cluster: &Cluster, workload: &str, more: &[&str]) -> Vec<String> {
@@ -62,6 +63,70 @@ fn an_interrupted_run_removes_its_keys() {
     let ended = Ended { code: output.status.code(), out: String::new(), err };
     ended.expect(0, &["there are no results"]);
     assert_eq!(keys(), "0");
+}
+
+/// Activates a module beside the default module.
+fn activate_beside(cluster: &Cluster, file: &str, module: &str) {
+    let root = cluster.frontends[0].mariadb();
+    root.ok(&format!("INSTALL MODULE FROM '{file}'"));
+    let activation = format!("ACTIVATE MODULE '{module}' BESIDE");
+    eventually("the voters have acknowledged the module", || root.run(&activation).ok());
+}
+
+/// Measures for a second, and returns the results. All requests must succeed.
+fn measure(cluster: &Cluster, workload: &str, more: &[&str]) -> Value {
+    let short = ["--warm-up", "0", "--seconds", "1", "--rate", "20", "--json", "-"];
+    let arguments = bench(cluster, workload, &[&short[..], more].concat());
+    let printed = run_program(arguments).expect(0, &[]);
+    let results: Value = serde_json::from_str(&printed).expect("only JSON is printed");
+    assert_eq!(results["failed"], 0, "{printed}");
+    results
+}
+
+#[test]
+fn each_call_that_is_counted_has_run_once_and_its_writes_stay() {
+    let cluster = Cluster::start_with(1, Some(modules::BANK));
+    let bank = Application::new(&cluster.frontends[0], "bank");
+    assert_eq!(bank.call("open", &json!({"first": 0, "count": 10, "cents": 1000})).status, 200);
+    // Money flows from the first five accounts to the others, so their sum counts the transfers.
+    let received = || bank.call("subtotal", &json!({"first": 5})).body["cents"].clone();
+    let arguments = r#"{"from": "{random:0..5}", "to": "{random:5..10}", "cents": 1}"#;
+    let transfer = ["--call", "transfer", "--arguments", arguments];
+    let mut cents = 5000_u64;
+    let variants: [(&[&str], u64); 3] = [
+        (&[], 1),
+        (&["--module", "bank", "--stream", "--idempotency-keys"], 1),
+        (&["--batch", "7", "--idempotency-keys"], 7),
+    ];
+    for (more, calls_per_request) in variants {
+        let results = measure(&cluster, "call", &[&transfer[..], more].concat());
+        assert_eq!(results["call"]["arguments"], arguments);
+        cents += results["done"].as_u64().expect("a count") * calls_per_request;
+        assert_eq!(received(), json!(cents.to_string()), "{more:?}");
+    }
+
+    let refused = |more: &[&str], code, words: &str| {
+        run_program(bench(&cluster, "call", more)).expect(code, &[words]);
+    };
+    refused(&[], 2, "--call");
+    refused(&["--call", "transfer", "--module", "shop"], 2, "needs the module shop");
+    refused(&["--call", "transfer", "--arguments", r#"{"to": "{random:5}"}"#], 2, "LOW..HIGH");
+    refused(&["--call", "rob", "--warm-up", "0", "--seconds", "1"], 1, "status 404");
+}
+
+#[test]
+fn each_workload_finds_its_module_among_several_active_ones() {
+    let cluster = Cluster::start(1);
+    activate_beside(&cluster, modules::BANK, "bank@1.0.0");
+    activate_beside(&cluster, modules::KV, "kv@1.0.0");
+    measure(&cluster, "ddl", &[]);
+    let results = measure(&cluster, "kv", &["--keys", "20", "--stream"]);
+    assert_eq!((&results["kv"]["keys"], &results["kv"]["stream"]), (&json!(20), &json!(true)));
+    let root = cluster.frontends[0].mariadb();
+    let keys = root.ok("SET module = 'kv'; SELECT COUNT(*) AS n FROM kv.pairs");
+    assert_eq!(keys.column("n"), ["0"]);
+    let subtotal = ["--module", "bank", "--call", "subtotal", "--arguments", r#"{"first": 0}"#];
+    measure(&cluster, "call", &subtotal);
 }
 
 #[test]

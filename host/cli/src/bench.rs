@@ -1,8 +1,9 @@
 //! `quorate bench`: measures a cluster with many clients at once.
 //!
 //! Each run works in a database, a namespace or a range of keys of its own. It removes this place
-//! at the end, also after an error or a signal.
+//! at the end, also after an error or a signal. Only the workload `call` leaves its writes.
 
+mod call;
 mod ddl;
 mod kv;
 #[cfg(feature = "lake")]
@@ -23,6 +24,7 @@ pub use lake::Appends;
 use serde::Serialize;
 use site::Site;
 
+use self::call::{Call, CallOptions};
 use self::kv::Kv;
 use super::client::Endpoints;
 use super::edition::HAS_LAKE;
@@ -60,7 +62,7 @@ pub struct Arguments {
     /// answered)
     #[arg(long, value_name = "N", value_parser = rate)]
     rate: Option<f64>,
-    /// Share of the requests that write
+    /// Share of the requests that write; the workload call ignores it
     #[arg(long, value_name = "PERCENT", default_value_t = 50)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=100))]
     writes: u8,
@@ -70,8 +72,14 @@ pub struct Arguments {
     /// Iceberg catalog for the workloads lake and mixed (default: the only one)
     #[arg(long, value_name = "NAME", hide = !HAS_LAKE)]
     catalog: Option<String>,
+    /// For the workloads kv and call: send the requests of several clients on one stream, which
+    /// costs less than a gRPC call for each
+    #[arg(long)]
+    stream: bool,
     #[command(flatten)]
     kv: kv::Options,
+    #[command(flatten)]
+    call: CallOptions,
 }
 
 /// The kinds of requests.
@@ -80,6 +88,8 @@ pub struct Arguments {
 enum Kind {
     /// Puts and gets over gRPC; needs the module kv
     Kv,
+    /// One call of any service, over gRPC; leaves its writes in the cluster
+    Call,
     /// CREATE TABLE, DROP TABLE and DESC over the MySQL port
     #[value(hide = !HAS_LAKE)]
     Ddl,
@@ -124,7 +134,15 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let writes = Writes(arguments.writes);
     let ddl = || Ddl::new(&site, writes);
     match arguments.workload {
-        Kind::Kv => bench(&arguments, &site, Kv::new(&site, writes, &arguments.kv)).await,
+        Kind::Kv => {
+            let kv = Kv::new(&site, writes, &arguments.kv, arguments.stream);
+            bench(&arguments, &site, kv).await
+        }
+        Kind::Call => {
+            let call =
+                Call { site: &site, options: &arguments.call, uses_stream: arguments.stream };
+            bench(&arguments, &site, call).await
+        }
         Kind::Ddl => bench(&arguments, &site, ddl()).await,
         #[cfg(feature = "lake")]
         Kind::Lake | Kind::Mixed => {

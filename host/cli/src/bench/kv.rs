@@ -15,12 +15,12 @@ use tonic::{Response, Status};
 use super::site::{PARALLEL, Site, TIMEOUT};
 use super::{Workload, Writes};
 use crate::client::conversation::Conversation;
-use crate::client::{Client, call_error, latest_rows};
+use crate::client::{Client, call_error, execute_in, result_set};
 use crate::load;
 use crate::{Exit, table};
 
-/// Number of clients that share a connection, and with --stream a stream.
-const CLIENTS_PER_CONNECTION: usize = 8;
+/// The name of the module. Each request has it, because the module may run beside the catalog.
+const MODULE: &str = "kv";
 /// Number of keys in one answer when the keys are removed.
 const PAGE: u32 = 100;
 
@@ -42,15 +42,13 @@ pub struct Options {
     /// was acknowledged before)
     #[arg(long, help_heading = "Workload kv")]
     stale: bool,
-    /// Send the requests of several clients on one stream, which costs less than a call for each
-    #[arg(long, help_heading = "Workload kv")]
-    stream: bool,
 }
 
 pub struct Kv<'a> {
     site: &'a Site,
     writes: Writes,
     options: &'a Options,
+    uses_stream: bool,
     /// True if there may be keys.
     is_begun: bool,
 }
@@ -116,8 +114,8 @@ impl Key {
 }
 
 impl<'a> Kv<'a> {
-    pub fn new(site: &'a Site, writes: Writes, options: &'a Options) -> Self {
-        Self { site, writes, options, is_begun: false }
+    pub fn new(site: &'a Site, writes: Writes, options: &'a Options, uses_stream: bool) -> Self {
+        Self { site, writes, options, uses_stream, is_begun: false }
     }
 
     /// Writes all keys once, so that gets find them.
@@ -134,21 +132,19 @@ impl Workload for Kv<'_> {
     type Client = KvClient;
 
     async fn prepare(&mut self, count: usize) -> Result<Vec<KvClient>, Exit> {
-        self.site.require("kv").await?;
-        let addresses = self.site.addresses();
-        let number = count.div_ceil(CLIENTS_PER_CONNECTION).max(addresses.len());
+        self.site.require(MODULE).await?;
         let mut connections = Vec::new();
-        for address in addresses.iter().cycle().take(number) {
+        for address in self.site.connection_addresses(count) {
             let client = self.site.connector.connect(address).await?;
             connections.push(Connection { client, stream: Mutex::default() });
         }
-        let Options { keys, key_size, value_size, stale, stream } = *self.options;
+        let Options { keys, key_size, value_size, stale } = *self.options;
         let connections: Arc<[Connection]> = connections.into();
         let client = KvClient {
             at: 0,
             client: connections[0].client.clone(),
             connections,
-            uses_stream: stream,
+            uses_stream: self.uses_stream,
             writes: self.writes,
             consistency: if stale { Consistency::Any } else { Consistency::Linearizable },
             keys,
@@ -173,7 +169,9 @@ impl Workload for Kv<'_> {
         loop {
             let mut client = self.site.client().await.map_err(|exit| exit.error)?;
             let query = format!("RANGE {low} {end} LIMIT {PAGE}");
-            let found = latest_rows(&mut client, &query, TIMEOUT).await?;
+            let latest = Consistency::Linearizable;
+            let response = execute_in(&mut client, MODULE, &query, latest, TIMEOUT).await?;
+            let found = result_set(response, &query)?;
             let keys = found.rows.iter().map(|row| table::cell(&found, row, "key"));
             let keys: Vec<_> = keys.collect::<Option<_>>().context("the answer has no keys")?;
             low = match keys.last() {
@@ -183,7 +181,7 @@ impl Workload for Kv<'_> {
                 None => first.clone(),
             };
             let deletions: Vec<_> = keys.iter().map(|key| format!("DELETE {key}")).collect();
-            self.site.execute(deletions).await?;
+            self.site.execute_in(MODULE, deletions).await?;
         }
     }
 }
@@ -237,6 +235,7 @@ impl KvClient {
         ExecuteRequest {
             request: Some(execute_request::Request::Payload(request.pack().into())),
             consistency: consistency.into(),
+            module: MODULE.to_owned(),
             ..ExecuteRequest::default()
         }
     }

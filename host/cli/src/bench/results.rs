@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use serde::Serialize;
 
+use super::call::CallOptions;
 use super::{Arguments, Kind, kv};
 use crate::load::{Bucket, Progress, Report};
 use crate::table;
@@ -24,9 +25,23 @@ struct Results<'a> {
     warm_up_seconds: u32,
     /// The settings of the workload `kv`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    kv: Option<&'a kv::Options>,
+    kv: Option<GrpcSettings<'a, kv::Options>>,
+    /// The settings of the workload `call`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    call: Option<GrpcSettings<'a, CallOptions>>,
+    /// The rate of the calls in batches. The report counts a batch as one request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    calls_per_second: Option<f64>,
     #[serde(flatten)]
     report: &'a Report,
+}
+
+/// The settings of a workload whose clients can share streams.
+#[derive(Serialize)]
+struct GrpcSettings<'a, T> {
+    #[serde(flatten)]
+    options: &'a T,
+    stream: bool,
 }
 
 /// Returns the last second in one line.
@@ -39,13 +54,18 @@ pub fn line(progress: &Progress) -> String {
 
 /// Prints the results, or writes them into a file.
 pub fn tell(arguments: &Arguments, report: &Report) -> anyhow::Result<()> {
+    let (is_call, stream) = (matches!(arguments.workload, Kind::Call), arguments.stream);
+    let batch = arguments.call.batch.filter(|_| is_call);
     let results = Results {
         version: env!("CARGO_PKG_VERSION"),
         workload: arguments.workload,
         endpoints: arguments.endpoints.addresses().collect(),
         writes_percent: arguments.writes,
         warm_up_seconds: arguments.warm_up,
-        kv: matches!(arguments.workload, Kind::Kv).then_some(&arguments.kv),
+        kv: matches!(arguments.workload, Kind::Kv)
+            .then_some(GrpcSettings { options: &arguments.kv, stream }),
+        call: is_call.then_some(GrpcSettings { options: &arguments.call, stream }),
+        calls_per_second: batch.map(|calls| report.per_second * f64::from(calls)),
         report,
     };
     let json = serde_json::to_string_pretty(&results)?;
@@ -54,6 +74,9 @@ pub fn tell(arguments: &Arguments, report: &Report) -> anyhow::Result<()> {
         table::print(&json)?;
     } else {
         print(report)?;
+        if let Some(rate) = results.calls_per_second {
+            table::print(&format!("The batches carried {rate:.0} calls/s."))?;
+        }
     }
     if let Some(error) = &report.first_error {
         table::print_error(&format!("{} requests failed, for example: {error}", report.failed));
