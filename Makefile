@@ -280,9 +280,9 @@ bench: also = -p catalog
 
 # The clients have the profile of the server that they measure: slow clients would take processor time
 # from all systems, and hide differences between them.
-bench: production ## the log beside etcd; name=lake compares the catalog with others, and needs micromamba
+bench: production ## the log and a service beside etcd; name=lake compares the catalog with others, and needs micromamba
 	$(if $(filter-out log lake,$(name)),$(error there is no benchmark $(name): set name to log or lake))
-	@xtask/setup.sh $(if $(filter lake,$(name)),$(if $(findstring --only,$(args)),,rivals engines) lake,etcd) >/dev/null
+	@xtask/setup.sh $(if $(filter lake,$(name)),$(if $(findstring --only,$(args)),,rivals engines) lake,newest-etcd) >/dev/null
 	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked --profile production \
 		--target-dir $(target)/package -p quorate-tests --bin proof -- bench $(if $(filter lake,$(name)),--lake) $(args)
 

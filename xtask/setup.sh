@@ -28,7 +28,8 @@
 #   nginx      Debian's nginx, for the test of a proxy. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   qemu       qemu-x86_64, which emulates old processors
-#   etcd       etcd and strace, for the comparisons in `make bench` and `make prove name=pauses`
+#   etcd       Debian's etcd, and strace, for the comparison in `make prove name=pauses`
+#   newest-etcd  the etcd of `make bench`, from source. Needs Go, or else micromamba. Prints its path
 #   pods       dnsmasq, the name server for the pods of `make prove name=kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed). Prints their folder
@@ -119,6 +120,7 @@ for part in "${parts[@]}"; do
     promtool) show /promtool install_once promtool promtool fill_promtool ;;
     qemu) install_packages qemu-user ;;
     etcd) install_packages etcd-server strace ;;
+    newest-etcd) show /etcd install_newest_etcd ;;
     pods) install_packages dnsmasq-base ;;
     lake-tools) show '' install_beside_lake tools "Zamboni, dbt and Polars" ;;
     lake-clients) show '' install_beside_lake clients "Polars, Sail and dlt" ;;

@@ -114,16 +114,38 @@ fill_generators() {
 }
 
 install_iceberg_go() {
-    local source="$root/tests/clients/go" go=go
+    local source="$root/tests/clients/go" go
+    find_go
+    install_once "iceberg-go-$(digest "$source"/*)" "a client with iceberg-go" fill_iceberg_go
+}
+
+fill_iceberg_go() { CGO_ENABLED=0 "$go" -C "$source" build -buildvcs=false -o "$folder/iceberg-go"; }
+
+# Sets `go` to a Go command, and installs one if needed.
+find_go() {
+    go=go
     # Since 1.21, Go fetches the version that a module needs.
     if ! go version 2>/dev/null | grep -qE 'go1\.(2[1-9]|[3-9][0-9])'; then
         install_once go-1.26 Go fill_with_conda go-nocgo=1.26
         go=$folder/bin/go
     fi
-    install_once "iceberg-go-$(digest "$source"/*)" "a client with iceberg-go" fill_iceberg_go
 }
 
-fill_iceberg_go() { CGO_ENABLED=0 "$go" -C "$source" build -buildvcs=false -o "$folder/iceberg-go"; }
+# Debian's etcd is several releases behind, so a comparison with it would say little about etcd.
+install_newest_etcd() {
+    local version=3.7.5 go
+    find_go
+    install_once "etcd-$version" "etcd $version" fill_newest_etcd
+}
+
+# `go install` refuses etcd's module for its `replace` lines. Go ignores them in a dependency, so an
+# empty module requires etcd and builds its program.
+fill_newest_etcd() {
+    local server=go.etcd.io/etcd/server/v3
+    "$go" -C "$folder" mod init newest-etcd
+    "$go" -C "$folder" get "$server@v$version"
+    CGO_ENABLED=0 "$go" -C "$folder" build -buildvcs=false -o "$folder/etcd" "$server"
+}
 
 # These packages get a folder of their own, because they need an older botocore.
 install_s3fs() {

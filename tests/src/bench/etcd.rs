@@ -1,6 +1,6 @@
 //! Three members of etcd on loopback.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -25,6 +25,12 @@ pub const ETCD: &str = "etcd";
 
 const START_LIMIT: Duration = Duration::from_secs(30);
 
+/// Builds the newest etcd if it is missing, and returns the path of the program.
+fn program() -> PathBuf {
+    let mut setup = Command::new(xtask::workspace().join("xtask/setup.sh"));
+    Ended::of(setup.arg("newest-etcd")).expect(0, &[]).trim().into()
+}
+
 /// A running etcd cluster.
 pub struct Etcd {
     members: Vec<Server>,
@@ -39,15 +45,15 @@ impl Etcd {
     /// If the program `etcd` cannot be started, or a write fails.
     ///
     /// # Panics
-    /// If the members have no leader within 30 seconds.
+    /// If the program cannot be built, or the members have no leader within 30 seconds.
     pub async fn start(dir: &Path) -> Result<Self> {
         let addresses = [(); 3].map(|()| free_ports().map(|port| format!("127.0.0.1:{port}")));
         let peer = |(number, [_, peer]): (usize, &[String; 2])| format!("m{number}=http://{peer}");
         let peers = addresses.iter().enumerate().map(peer).collect::<Vec<_>>().join(",");
-        let mut members = Vec::new();
+        let (program, mut members) = (program(), Vec::new());
         for (number, [client, peer]) in addresses.iter().enumerate() {
             let (client, peer) = (format!("http://{client}"), format!("http://{peer}"));
-            let mut member = Command::new("etcd");
+            let mut member = Command::new(&program);
             member
                 .args(["--name", &format!("m{number}"), "--data-dir"])
                 .arg(dir.join(format!("etcd{number}")))
@@ -56,7 +62,7 @@ impl Etcd {
                 .args(["--initial-cluster", &peers, "--initial-cluster-state", "new"])
                 .args(["--log-level", "error"]);
             let started = Server::start(&mut member);
-            members.push(started.context("start etcd: `make bench` installs etcd-server")?);
+            members.push(started.context("cannot start etcd")?);
         }
         let mut cluster = Self { members, addresses: addresses.map(|[client, _]| client).into() };
         let find = async || cluster.find_leader().await.ok();
@@ -71,7 +77,7 @@ impl Etcd {
     /// # Panics
     /// If the program cannot be started.
     pub fn version() -> String {
-        let shown = Ended::of(Command::new("etcd").arg("--version")).expect(0, &[]);
+        let shown = Ended::of(Command::new(program()).arg("--version")).expect(0, &[]);
         let version = shown.lines().find_map(|line| line.strip_prefix("etcd Version: "));
         version.unwrap_or_default().to_owned()
     }
