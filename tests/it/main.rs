@@ -15,6 +15,7 @@ mod backup_places;
 mod backup_schedule;
 mod batches;
 mod bench;
+mod bench_transfers;
 mod beside;
 mod budgets;
 mod call_metrics;

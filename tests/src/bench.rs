@@ -3,6 +3,7 @@
 //!
 //! The loop of [`quorate_cli::load`] drives all systems that are compared.
 
+pub mod bank;
 mod chart;
 pub mod compare;
 pub mod ddl;
@@ -69,6 +70,10 @@ pub trait System {
     /// Returns counters of the servers.
     fn counters(&self) -> Counters {
         Counters::new()
+    }
+    /// Returns the number of its clients in a comparison with `wanted` clients.
+    fn client_count(&self, wanted: usize) -> usize {
+        wanted
     }
     /// Connects clients and lets them repeat an operation, with all keys in turn. Connections go to
     /// the servers in turn, the first one to the leader.

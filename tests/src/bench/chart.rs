@@ -26,14 +26,14 @@ pub struct Panel {
     pub groups: Vec<(String, Vec<f64>)>,
 }
 
-/// Returns the picture. No text may contain markup.
-pub fn svg(title: &str, systems: [&str; COLOURS.len()], panels: &[Panel]) -> String {
+/// Returns the picture. No text may contain markup. Each system needs one of the colours.
+pub fn svg(title: &str, systems: &[&str], panels: &[Panel]) -> String {
     let mut out = String::new();
     draw(&mut out, title, systems, panels).expect("a string takes any text");
     out
 }
 
-fn draw(out: &mut String, title: &str, systems: [&str; 4], panels: &[Panel]) -> fmt::Result {
+fn draw(out: &mut String, title: &str, systems: &[&str], panels: &[Panel]) -> fmt::Result {
     let width = COLUMNS * PANEL_WIDTH;
     let height = LEGEND_HEIGHT + panels.len().div_ceil(COLUMNS) * PANEL_HEIGHT;
     write!(out, "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 {width} {height}' ")?;
@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn the_bars_of_a_panel_are_in_proportion_to_their_rates() {
         let groups = vec![("few".to_owned(), vec![300.0, 0.0]), ("many".to_owned(), vec![900.0])];
-        let picture = svg("", ["a", "b", "c", "d"], &[Panel { title: String::new(), groups }]);
+        let picture = svg("", &["a", "b", "c", "d"], &[Panel { title: String::new(), groups }]);
         let (_, panel) = picture.split_once("<g ").expect("the picture has a panel");
         let heights = panel.split("height='").skip(1).filter_map(|rest| rest.split('\'').next());
         assert_eq!(Vec::from_iter(heights), ["45.0", "0.0", "135.0"]);

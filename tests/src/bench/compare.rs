@@ -36,7 +36,7 @@ impl Rounds {
         for _ in 0..self.count {
             for at in &order {
                 let system = systems[*at];
-                let run = system.run(operation, clients, self.plan).await;
+                let run = system.run(operation, system.client_count(clients), self.plan).await;
                 match run.with_context(|| format!("load on {}", system.name())) {
                     Ok(measured) => rounds[*at].push(measured),
                     // Another system that fails must not end a long comparison.
@@ -50,7 +50,10 @@ impl Rounds {
         }
         let figures: Vec<_> = rounds.iter().map(|rounds| Figures::of(rounds)).collect();
         for (system, figures) in systems.iter().zip(&figures) {
-            println!("{}", report::line(name, clients, system.name(), figures));
+            println!(
+                "{}",
+                report::line(name, system.client_count(clients), system.name(), figures)
+            );
         }
         let (our_figures, their_figures) = figures.split_at(ours.len());
         for (our, figures) in ours.iter().zip(our_figures) {

@@ -8,6 +8,8 @@ use anyhow::{Context, Result};
 use clap::ValueEnum;
 use serde::Serialize;
 
+use super::bank::{Bank, Placement, Protocol, flood, picture};
+use super::chart::Panel;
 use super::compare::Rounds;
 use super::ddl::Catalog;
 use super::etcd::{ETCD, Etcd};
@@ -23,6 +25,14 @@ use crate::prove;
 const CREATORS: usize = 64;
 /// The name of the load in which Quorate creates tables and the others put keys.
 const CREATE: &str = "create";
+/// The name of the load in which the bank makes transfers and the others put keys.
+const TRANSFER: &str = "transfer";
+/// The names of the two loads that run at the same time: transfers, and `CREATE DATABASE`.
+const FLOOD: &str = "flood";
+const DATABASE: &str = "database";
+/// The protocols with which the bank floods the log: those with the most commands, and with the
+/// longest ones.
+const FLOOD_PROTOCOLS: [Protocol; 2] = [Protocol::Stream, Protocol::Batch];
 /// The time without clients before and while idle servers are measured, relative to the duration of
 /// one run.
 const SETTLE: u32 = 2;
@@ -35,6 +45,17 @@ pub enum Peer {
     Etcd,
 }
 
+/// A part of the comparison, with clusters of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Workload {
+    /// Puts and gets of the module kv.
+    Kv,
+    /// Transfers of the service bank, alone and beside the catalog.
+    Bank,
+    /// The catalog's CREATE TABLE.
+    Ddl,
+}
+
 /// Options of the comparison.
 #[derive(Debug, Clone)]
 pub struct Options {
@@ -42,16 +63,22 @@ pub struct Options {
     pub clients: Vec<usize>,
     /// The systems to compare with.
     pub peers: Vec<Peer>,
+    /// The parts to measure, in this order.
+    pub workloads: Vec<Workload>,
+    /// The protocols over which the bank gets transfers.
+    pub protocols: Vec<Protocol>,
+    /// Number of the bank's accounts.
+    pub accounts: u32,
     /// The rounds for each load.
     pub rounds: Rounds,
-    /// The folder for the file `results.json`, if one is wanted.
+    /// The folder for the files `results.json` and `transfers.svg`, if they are wanted.
     pub out: Option<PathBuf>,
 }
 
 /// The results of a system for one load.
 #[derive(Debug, Clone, Serialize)]
 pub struct Measurement {
-    /// The operation, or `create`.
+    /// The operation, or the name of another load, such as `create`.
     pub operation: &'static str,
     /// The number of clients.
     pub clients: usize,
@@ -74,17 +101,21 @@ struct Load {
     warm_up_seconds: f64,
     value_bytes: usize,
     keys: u64,
+    accounts: u32,
     grpc_clients_per_connection: usize,
 }
 
 /// Everything that a run has found.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Serialize)]
 struct Results {
     machine: Machine,
     versions: BTreeMap<&'static str, String>,
     load: Load,
     measurements: Vec<Measurement>,
     idle: Vec<Idle>,
+    /// The chart of the transfers.
+    #[serde(skip)]
+    panels: Vec<Panel>,
 }
 
 /// Measures all systems and prints the results.
@@ -102,11 +133,12 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
         warm_up_seconds: plan.warm_up.as_secs_f64(),
         value_bytes: VALUE_BYTES,
         keys: KEYS,
+        accounts: options.accounts,
         grpc_clients_per_connection: CLIENTS_PER_CONNECTION,
     };
     let (machine, versions) = (Machine::of(dir)?, BTreeMap::new());
     let (measurements, idle) = (Vec::new(), Vec::new());
-    let mut results = Results { machine, versions, load, measurements, idle };
+    let mut results = Results { machine, versions, load, measurements, idle, panels: Vec::new() };
     eprintln!("starting three servers of each system");
     results.versions.insert(Way::Unary.name(), Quorate::version());
     let mut peers: Vec<Box<dyn System>> = Vec::new();
@@ -120,10 +152,17 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
     }
     let peers: Vec<&dyn System> = peers.iter().map(|peer| &**peer).collect();
     println!("{}", report::header());
-    results.measure_keys(dir, options, &peers).await?;
-    results.measure_tables(dir, options, &peers).await?;
-    println!();
-    prove::report::print(&results.idle.iter().map(Idle::row).collect::<Vec<_>>())?;
+    for workload in &options.workloads {
+        match workload {
+            Workload::Kv => results.measure_keys(dir, options, &peers).await?,
+            Workload::Bank => results.measure_transfers(dir, options, &peers).await?,
+            Workload::Ddl => results.measure_tables(dir, options, &peers).await?,
+        }
+    }
+    if !results.idle.is_empty() {
+        println!();
+        prove::report::print(&results.idle.iter().map(Idle::row).collect::<Vec<_>>())?;
+    }
     println!("\n{}", results.facts());
     options.out.as_deref().map_or(Ok(()), |out| results.keep(out))
 }
@@ -153,6 +192,51 @@ impl Results {
         self.measure_idle(&systems, options.rounds).await
     }
 
+    /// Measures transfers beside puts, and then the catalog during a flood. Checks the sum of the
+    /// accounts at the end.
+    async fn measure_transfers(
+        &mut self,
+        dir: &Path,
+        options: &Options,
+        peers: &[&dyn System],
+    ) -> Result<()> {
+        let Options { protocols, accounts, rounds, .. } = options;
+        eprintln!("opening {accounts} accounts in each of two clusters");
+        let alone = Bank::start(dir.join("bank-alone"), Placement::Alone, *accounts).await?;
+        let beside = Bank::start(dir.join("bank-beside"), Placement::Beside, *accounts).await?;
+        let both =
+            protocols.iter().flat_map(|protocol| [alone.by(*protocol), beside.by(*protocol)]);
+        let entrances: Vec<_> = both.collect();
+        let ours: Vec<_> = entrances.iter().map(|entrance| entrance as &dyn System).collect();
+        for clients in &options.clients {
+            let load = (Operation::Put, *clients);
+            let figures = self.compare(TRANSFER, load, *rounds, (&ours[..], peers)).await?;
+            self.panels.extend(picture::panels(*clients, protocols, &figures));
+        }
+        // The flood comes last, so that the catalog is idle in all other rounds.
+        self.measure_floods(&beside, options).await?;
+        alone.check_sum().context("the bank alone")?;
+        beside.check_sum().context("the bank beside the catalog")?;
+        println!("the sum of the {accounts} accounts is unchanged in both clusters");
+        Ok(())
+    }
+
+    /// Measures `CREATE DATABASE` while the highest number of clients makes transfers.
+    async fn measure_floods(&mut self, bank: &Bank, options: &Options) -> Result<()> {
+        let most = options.clients.iter().copied().max().unwrap_or(1);
+        for protocol in FLOOD_PROTOCOLS.into_iter().filter(|it| options.protocols.contains(it)) {
+            let entrance = bank.by(protocol);
+            let (system, clients) = (entrance.name(), entrance.client_count(most));
+            let found = flood::measure(&entrance, clients, options.rounds).await?;
+            let rows = [(FLOOD, clients, &found.transfers), (DATABASE, 1, &found.databases)];
+            for (name, clients, figures) in rows {
+                println!("{}", report::line(name, clients, system, figures));
+                self.record(name, clients, system, figures);
+            }
+        }
+        Ok(())
+    }
+
     /// Measures the creation of tables beside puts, and then the servers without clients.
     async fn measure_tables(
         &mut self,
@@ -172,25 +256,34 @@ impl Results {
         (operation, clients): (Operation, usize),
         rounds: Rounds,
         (ours, peers): (&[&dyn System], &[&dyn System]),
-    ) -> Result<()> {
+    ) -> Result<Vec<Figures>> {
         let all = rounds.compare(name, (operation, clients), ours, peers).await?;
-        let names = ours.iter().chain(peers).map(|system| system.name());
-        for (system, figures) in names.zip(&all) {
+        for (system, figures) in ours.iter().chain(peers).zip(&all) {
             if operation == Operation::Put {
                 for line in report::details(figures) {
-                    println!("{line}   {system}");
+                    println!("{line}   {}", system.name());
                 }
             }
-            self.measurements.push(Measurement {
-                operation: name,
-                clients,
-                system,
-                figures: figures.clone(),
-                stages: stages(&figures.counters),
-                work: threads::work(&figures.counters, figures.operations),
-            });
+            self.record(name, system.client_count(clients), system.name(), figures);
         }
-        Ok(())
+        Ok(all)
+    }
+
+    fn record(
+        &mut self,
+        operation: &'static str,
+        clients: usize,
+        system: &'static str,
+        figures: &Figures,
+    ) {
+        self.measurements.push(Measurement {
+            operation,
+            clients,
+            system,
+            figures: figures.clone(),
+            stages: stages(&figures.counters),
+            work: threads::work(&figures.counters, figures.operations),
+        });
     }
 
     async fn measure_idle(&mut self, systems: &[&dyn System], rounds: Rounds) -> Result<()> {
@@ -219,9 +312,15 @@ impl Results {
     /// Writes the results into a folder.
     fn keep(&self, out: &Path) -> Result<()> {
         fs::create_dir_all(out)?;
-        let (path, text) = (out.join("results.json"), serde_json::to_string_pretty(self)? + "\n");
-        fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
-        eprintln!("the results are in {}", path.display());
+        let write = |name: &str, text: String| {
+            let path = out.join(name);
+            fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
+        };
+        write("results.json", serde_json::to_string_pretty(self)? + "\n")?;
+        if !self.panels.is_empty() {
+            write("transfers.svg", picture::svg(&self.panels))?;
+        }
+        eprintln!("the results are in {}", out.display());
         Ok(())
     }
 }

@@ -46,6 +46,8 @@ pub struct Client {
     answer_timeout: Duration,
     /// The number of times that a request is sent while it meets conflicts.
     attempts: usize,
+    /// Further headers of each request.
+    headers: Vec<(&'static str, String)>,
 }
 
 impl Client {
@@ -66,6 +68,7 @@ impl Client {
             retries: None,
             answer_timeout: ANSWER_TIMEOUT,
             attempts: 1,
+            headers: Vec::new(),
         }
     }
 
@@ -78,6 +81,11 @@ impl Client {
     /// which commits to different tables compete.
     pub fn with_attempts(self, attempts: usize) -> Self {
         Self { attempts, ..self }
+    }
+
+    /// Sets further headers for the next requests, instead of those of an earlier call.
+    pub fn set_headers(&mut self, headers: Vec<(&'static str, String)>) {
+        self.headers = headers;
     }
 
     /// Sends a request and returns the answer, or null if it has no body. `path` is the part
@@ -123,12 +131,15 @@ impl Client {
     async fn attempt(&mut self, method: &str, path: &str, body: Bytes) -> Result<Bytes, Miss> {
         let unsent = |error: anyhow::Error| Miss::Unavailable(format!("{error:#}"));
         let mut connection = self.connected().await.map_err(unsent)?;
-        let request = Request::builder()
+        let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.prefix))
             .header(HOST, &self.addresses[self.at])
-            .header(CONTENT_TYPE, "application/json")
-            .body(Full::new(body));
+            .header(CONTENT_TYPE, "application/json");
+        for (name, value) in &self.headers {
+            request = request.header(*name, value);
+        }
+        let request = request.body(Full::new(body));
         let request = request.context("the request is valid").map_err(unsent)?;
         let answer = async {
             let response = connection.send_request(request).await?;

@@ -2,6 +2,7 @@
 //!
 //! All of them use fsync, the same keys and 256-byte values, their own APIs, and the same numbers
 //! of clients. Rounds alternate between the systems, so that other load on the machine affects all.
+//! The transfers of a service and the creation of tables are compared with etcd's puts.
 //!
 //! With `--lake`, it compares Iceberg tables with other catalogs instead, and measures the price of
 //! history, rules and swaps.
@@ -12,9 +13,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use quorate_cli::load::Plan;
+use quorate_tests::bench::bank::Protocol;
 use quorate_tests::bench::compare::Rounds;
 use quorate_tests::bench::lake;
-use quorate_tests::bench::peers::{self, Peer};
+use quorate_tests::bench::peers::{self, Peer, Workload};
 
 /// The load before each measurement.
 const WARM_UP: Duration = Duration::from_secs(1);
@@ -27,6 +29,15 @@ pub struct Arguments {
     /// Systems to compare with
     #[arg(long, value_delimiter = ',', default_value = "etcd")]
     peers: Vec<Peer>,
+    /// Parts of the comparison to measure
+    #[arg(long, value_delimiter = ',', default_value = "kv,bank,ddl")]
+    workloads: Vec<Workload>,
+    /// Protocols over which the bank gets transfers
+    #[arg(long, value_delimiter = ',', default_value = "stream,unary,sql,http,http-key,batch")]
+    protocols: Vec<Protocol>,
+    /// Number of the bank's accounts
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..))]
+    accounts: u32,
     /// Seconds per system, load and round
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
@@ -36,8 +47,8 @@ pub struct Arguments {
     /// Folder for the data of all systems, on the disk to be measured
     #[arg(long, default_value = ".")]
     dir: PathBuf,
-    /// Folder for the file results.json, with all figures of the comparison, or for the chart
-    /// rivals.svg
+    /// Folder for the file results.json, with all figures of the comparison, and the chart
+    /// transfers.svg; with --lake, for the chart rivals.svg
     #[arg(long)]
     out: Option<PathBuf>,
     /// Measures Iceberg tables instead, in the parts that --only lists
@@ -53,7 +64,20 @@ pub struct Arguments {
 
 #[tokio::main]
 pub async fn run(arguments: Arguments) -> Result<()> {
-    let Arguments { clients, peers, seconds, rounds, dir, out, lake, only, module } = arguments;
+    let Arguments {
+        clients,
+        peers,
+        seconds,
+        rounds,
+        dir,
+        out,
+        lake,
+        only,
+        module,
+        workloads,
+        protocols,
+        accounts,
+    } = arguments;
     // The location of a warehouse must not contain `.`.
     let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
     let dir = tempfile::Builder::new().prefix("quorate-bench").tempdir_in(dir)?;
@@ -67,5 +91,6 @@ pub async fn run(arguments: Arguments) -> Result<()> {
         let options = lake::Options { clients: 64, tables: 1000, module, rounds, chart };
         return lake::run(dir.path(), &options, &only).await;
     }
-    peers::run(dir.path(), &peers::Options { clients, peers, rounds, out }).await
+    let options = peers::Options { clients, peers, workloads, protocols, accounts, rounds, out };
+    peers::run(dir.path(), &options).await
 }

@@ -68,6 +68,6 @@ pub async fn run(site: &Site, options: &Options) -> Result<Vec<Panel>> {
 pub fn draw(file: &Path, panels: &[Panel]) -> Result<()> {
     let title = "Requests per second of Quorate, Iceberg's REST fixture and Nessie";
     let systems = ["three frontends", "one frontend", "Iceberg's fixture", "Nessie"];
-    let written = std::fs::write(file, chart::svg(title, systems, panels));
+    let written = std::fs::write(file, chart::svg(title, &systems, panels));
     written.with_context(|| format!("cannot write {}", file.display()))
 }
