@@ -15,8 +15,8 @@ from pyiceberg.manifest import DataFile
 from pyiceberg.utils.bin_packing import PackingIterator
 from zamboni.committer import ReplaceCommitter, assert_supported_pyiceberg
 
+from quorate._compact_erase import needs_last_snapshot, without_removed_files
 from quorate.compact_catalog import Catalog
-from quorate.compact_erase import needs_last_snapshot, without_removed_files
 from quorate.compact_pipe import LostRace, Refused, Worker
 from quorate.compact_proof import prove, prove_targets
 from quorate.compact_proof_rows import connect
