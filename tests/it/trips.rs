@@ -161,11 +161,12 @@ fn a_store_that_is_too_slow_for_the_checks_of_a_commit_only_delays_a_merge() {
     sql.ok("CREATE BRANCH dev ON CATALOG lake");
 
     let path = "/v1/lake-branch-dev/namespaces/shop/tables/orders";
-    let table: Value = serde_json::from_str(&frontend.ask("GET", path, "").1).unwrap();
-    let folder = table["metadata"]["location"].as_str().unwrap();
+    let table: Value =
+        serde_json::from_str(&frontend.ask("GET", path, "").1).expect("the table is JSON");
+    let folder = table["metadata"]["location"].as_str().expect("a table has a location");
     let mut file = File::default();
     (file.path, file.status) = (format!("{folder}/data/1.parquet"), Some(ADDED));
-    let manifest = manifests::sketch(&[file]).unwrap();
+    let manifest = manifests::sketch(&[file]).expect("the file is valid");
     lake.bucket.files.lock().insert(format!("{folder}/metadata/1.avro"), manifest);
     assert_eq!(frontend.ask("POST", path, &lake.append(&table, 1, 1).to_string()).0, 200);
 

@@ -49,9 +49,11 @@ fn crowded(client: &mut Client, text: &str) -> Reply {
     loop {
         let own = statement(client, &text);
         let next = client.harness.follow_up();
-        if next.is_some() && !format!("{own:?}").contains("Publish {") {
+        if let Some(next) = &next
+            && !format!("{own:?}").contains("Publish {")
+        {
             client.harness.write(&own).unwrap();
-            text = next.unwrap();
+            text = next.clone();
             continue;
         }
         let before = commit(client, "lake", "other.early");
