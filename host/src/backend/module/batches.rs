@@ -1,6 +1,7 @@
 //! Turns the request for a batch into one command, and the results of that command into JSON.
 //!
-//! The module evaluates each call as if it had come alone. `state_machine/apply/calls.rs` runs them.
+//! The module evaluates each call as if it had come alone. `state_machine/apply/calls.rs` runs the
+//! calls.
 
 use std::sync::Arc;
 

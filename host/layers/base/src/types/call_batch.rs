@@ -44,7 +44,7 @@ pub enum BatchedCall {
 }
 codec!(enum BatchedCall { 0 = Command(payload), 1 = Refused(failure) });
 
-/// What has become of the calls of a batch.
+/// The outcomes of the calls of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum BatchResults {

@@ -50,7 +50,7 @@ pub struct KeptAnswer {
 }
 versioned!(struct KeptAnswer { 1 = { request, lsn, outcome } });
 
-/// What a state has for a key that was used.
+/// The record that a state has of a key that was used.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum UsedKey {

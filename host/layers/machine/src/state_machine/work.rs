@@ -63,7 +63,7 @@ pub(super) fn of_call(fuel: u64, bytes: u64, has_trapped: bool) -> u64 {
     CALL_WORK + fuel + BYTE_WORK * bytes + TRAP_WORK * u64::from(has_trapped)
 }
 
-/// What the calls of one command have used. Only a batch has several calls.
+/// The work that the calls of one command have caused. Only a batch has several calls.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct CommandCost {
     calls: u64,

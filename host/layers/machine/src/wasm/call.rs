@@ -63,7 +63,7 @@ pub(super) struct Named {
     pub has_read_state: Cell<bool>,
 }
 
-/// What the host has learnt about a call of `evaluate`, besides its result and its wishes.
+/// The facts that the host has learnt about a call of `evaluate`, besides its result and wishes.
 #[derive(Debug, Clone, Copy, Default)]
 #[doc(hidden)]
 pub struct EvaluationNotes {

@@ -76,7 +76,7 @@ pub struct Admitted {
     _place: OwnedSemaphorePermit,
 }
 
-/// What decides at one moment whether the next command of a module may be proposed.
+/// The figures that decide at one moment whether the next command of a module may be proposed.
 #[derive(Clone, Copy)]
 struct ModuleLoad {
     /// The work that the module has caused while other modules had commands too.
@@ -99,7 +99,7 @@ impl ModuleLoad {
     }
 }
 
-/// What is known of a command before it runs.
+/// The size of a command, as far as it is known before the command runs.
 #[derive(Debug, Clone, Copy)]
 #[doc(hidden)]
 pub struct CommandSize {
