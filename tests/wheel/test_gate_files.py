@@ -1,10 +1,12 @@
 """Neither the gate nor a merge passes a manifest list or a manifest that is not whole."""
 
+import re
 import shutil
 from pathlib import Path
 
 import pyarrow as pa
 import pytest
+from pages import DOCS
 from quorate import GateFailed, QuorateError
 from test_branches import append, numbers
 
@@ -119,3 +121,25 @@ def test_the_counts_of_real_writers_stop_no_merge(lake, db, version):
         else:
             step(b.catalog.load_table(name))
         assert b.merge(b.gate(may_empty=name)).changed == 1
+
+
+def test_the_reference_tells_how_many_updates_pass_the_gate_and_how_to_merge_more(lake, db):
+    reference = (DOCS / "reference/branches.md").read_text("utf-8")
+    stated = re.search(r"lists of at most (\d+) new snapshots", reference)
+    assert stated, "the reference lacks the limit"
+    limit, name = int(stated[1]), f"{db}.t"
+    lake.duckdb.sql(f"CREATE TABLE lake.{name} AS SELECT 0::BIGINT AS n")
+    lake.sql(f"ALTER TABLE {name} SET ('rule.unknown-rows' = 'refuse')")
+    b = lake.branch(db)
+    update = f"UPDATE lake.{name} SET n = n + 1"
+    for _ in range(limit):
+        b.duckdb.sql(update)
+    b.gate()
+
+    b.duckdb.sql(update)
+    table = b.catalog.load_table(name)
+    table.maintenance.expire_snapshots().by_id(table.snapshots()[1].snapshot_id).commit()
+    with pytest.raises(GateFailed, match="too many snapshots"):
+        b.gate()
+    b.merge(b.gate(allow_warnings=True))
+    assert numbers(lake, name) == [limit + 1]
