@@ -18,6 +18,7 @@ use super::paths;
 use crate::format::metadata::{Result, Schema, SnapshotFacts, Table, is_reserved};
 use crate::prepare::{self, DOCUMENT_BYTES_MAX};
 use crate::shared::sql::Scope;
+use crate::state::branches;
 use crate::state::command::Action;
 use crate::state::holds::list::{self, Hold};
 use crate::state::holds::sharing::Sharing;
@@ -71,6 +72,17 @@ pub fn warnings(scope: &Scope<'_>, action: &Action) -> Vec<String> {
         let reasons = BTreeSet::from_iter(pins.iter().filter_map(lasting_reason));
         let warning = |reason| format!("Old files of the table stay: {reason}. See quorate.holds");
         warnings.extend(reasons.into_iter().map(warning));
+    }
+
+    // A branch reads the table as it was at an earlier point in time, so the branch loses the table.
+    let open = branches::all(scope.store, *warehouse).take(NAMED_REFS_MAX);
+    let names = Vec::from_iter(open.map(|branch| branch.name));
+    if !names.is_empty() {
+        warnings.push(format!(
+            "Branches of the catalog lose the table, among them: {}. A branch that has changed the \
+             table can no longer be merged",
+            names.join(", ")
+        ));
     }
     warnings
 }

@@ -331,7 +331,10 @@ fn snapshots(
             Some(path) if lists.len() < LISTS_MAX => {
                 lists.push(ManifestSource::list(path, is_current))
             }
-            Some(_) => found.doubt("the branch has too many snapshots", is_current),
+            Some(_) => found.doubt(
+                "the branch has too many snapshots, so only the newest were read. Merge more often",
+                is_current,
+            ),
         }
     }
 

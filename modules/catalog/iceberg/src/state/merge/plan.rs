@@ -42,7 +42,7 @@ pub struct MergePlan {
     pub steps: Vec<MergeStep>,
     /// The beginning of the next part.
     pub next: Cursor,
-    /// True if a reviewed change has no step, because its table is erased.
+    /// True if a change has no step, because its table is erased.
     has_lost_change: bool,
 }
 
@@ -174,10 +174,8 @@ impl MergePlan {
             }
         }
         if self.has_lost_change {
-            let message = format!(
-                "Cannot merge: ERASE TABLE has removed a changed table from the branch, {}",
-                review::CURE
-            );
+            let message = "Cannot merge: ERASE TABLE has removed a changed table from the branch, so \
+                           main would get only a part of the work. Repeat the work on a new branch";
             return Err(Refusal::new(Reason::Conflict, message));
         }
         Ok(())
@@ -251,6 +249,17 @@ impl MergeSides<'_> {
             }
         }
         plan
+    }
+
+    /// Returns whether a change of the branch is gone, because `ERASE TABLE` has removed its table
+    /// from the base. The rest of the branch would be half of a job.
+    ///
+    /// A table that the lake no longer has cannot lack the change. But a reviewer may have seen
+    /// that change, and an erasure gives the branch no new version.
+    fn has_lost_change(&self, id: u64) -> bool {
+        self.fork.past.is_erased(id)
+            && (self.review.is_some()
+                || Placed::live(self.lake, self.branch.warehouse, id).is_some())
     }
 
     /// Returns the ids that a pass still has to visit.

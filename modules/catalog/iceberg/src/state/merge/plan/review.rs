@@ -78,10 +78,4 @@ impl MergeSides<'_> {
         let item = ChangedObject { base: Some(base), lake, fork, ..ChangedObject::default() };
         Some((item, Some(format!("{why}, {CURE}"))))
     }
-
-    /// Returns whether a reviewed change of the branch is gone, because `ERASE TABLE` has removed
-    /// its table from the base. That gives the branch no new version.
-    pub(super) fn has_lost_change(&self, id: u64) -> bool {
-        self.review.is_some() && self.fork.past.is_erased(id)
-    }
 }

@@ -73,10 +73,24 @@ fn a_drop_passes_a_compaction_in_the_lake_but_no_new_rows() {
 }
 
 #[test]
-fn an_erased_table_is_no_change_of_the_branch() {
+fn an_erasure_of_a_live_table_lets_no_half_of_a_job_merge() {
     let mut client = branched();
     insert(&mut client, DEV, "shop.orders");
-    run(&mut client, "DROP TABLE @.shop.items; DROP TABLE lake.shop.orders");
+    insert(&mut client, DEV, "shop.items");
+    let erased = client.sql("ERASE TABLE lake.shop.items FROM HISTORY");
+    assert!(warnings(&erased).iter().any(|text| text.contains("lose the table, among them: dev")));
+
+    let before = client.content("lake");
+    let failure = client.harness.text_to_end(MERGE).unwrap_err();
+    assert!(errors::CONFLICT.is(&failure) && failure.message.contains("ERASE TABLE"), "{failure}");
+    assert_eq!(client.content("lake"), before);
+}
+
+#[test]
+fn a_table_that_is_dropped_and_erased_is_no_change_of_the_branch() {
+    let mut client = branched();
+    insert(&mut client, DEV, "shop.orders");
+    run(&mut client, "DROP TABLE lake.shop.orders");
     run(
         &mut client,
         "ERASE TABLE lake.shop.orders FROM HISTORY; ERASE TABLE lake.shop.items FROM HISTORY",

@@ -85,7 +85,6 @@ fn a_change_of_main_that_alters_the_result_fails_only_a_merge_with_a_condition()
         ("move lake@dev v", "query lake shop.v"),
         ("append lake@dev shop.items", "ALTER TABLE lake.shop.items RENAME parts"),
         ("append lake@dev shop.items", "ALTER TABLE lake.shop.items RENAME COLUMN name TO title"),
-        ("append lake@dev shop.items", "ERASE TABLE lake.shop.items FROM HISTORY"),
         ("append lake@dev shop.modern", "fill lake shop.modern"),
         ("fill lake@dev shop.modern", "append lake shop.modern"),
         ("clear lake@dev shop.items", "append lake shop.items"),
