@@ -303,7 +303,9 @@ impl<'a> StagedRequest<'a> {
         if let Some(key) = &self.key {
             // An old state may lack the first answer, but then `apply` refuses the command.
             let first_answer = services.first_answer(context, key);
-            let is_new_command = self.is_stateless && matches!(first_answer, Ok(None));
+            // Only the present level tells whether the quotes belong to a key.
+            let is_new_command =
+                self.is_stateless && matches!(first_answer, Ok(None)) && !key.text.starts_with('"');
             if self.is_deferred && !is_new_command {
                 return Ok(RequestStage::Confirm);
             }

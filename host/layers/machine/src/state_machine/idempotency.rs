@@ -187,12 +187,13 @@ impl<'a> KeptAnswers<'a> {
         if self.layout.find(|row| self.overlay.get(row), user, key)?.is_some() {
             return Ok(Some(Failure::of(errors::KEY_REUSED, "the Idempotency-Key is in use")));
         }
-        self.release(key)?;
         // A key from before a reset of the clock may be dated in the future.
-        let dated_us = |record: &Record| match clock.last_reset {
-            Some(reset) if record.lsn <= reset.lsn => record.time_us.min(reset.to_us),
-            _ => record.time_us,
+        let time_of = |lsn: Lsn, time_us: u64| match clock.last_reset {
+            Some(reset) if lsn <= reset.lsn => time_us.min(reset.to_us),
+            _ => time_us,
         };
+        let dated_us = |record: &Record| time_of(record.lsn, record.time_us);
+        self.release(key, |lsn, time_us| time_of(lsn, time_us) + AGE_MIN_US <= now_us)?;
         for _ in 0..EXPIRED_STEP {
             match self.oldest(&self.layout.key(BY_AGE, &[]))? {
                 Some(old) if dated_us(&old) + AGE_US <= clock.age_us(now_us) => {
@@ -385,6 +386,16 @@ mod tests {
     }
 
     #[test]
+    fn a_client_whose_floor_is_stuck_loses_its_old_answers_and_locks_nobody_out() {
+        let mut keys = Keys::default();
+        let sent = ["c.0", "c.1"].map(|key| keys.send_with(1, key, Some(0), 0));
+        assert_eq!(sent, ["runs"; 2]);
+        assert_eq!(keys.send_with(1, "c.2", Some(0), AGE_MIN_US - 1), "waits");
+        assert_eq!(keys.send_with(1, "c.2", Some(0), AGE_MIN_US), "runs");
+        assert_eq!(keys.send_with(1, "c.1", Some(0), AGE_MIN_US), "repeats");
+    }
+
+    #[test]
     fn a_client_is_kept_for_a_day_after_its_last_command_and_then_leaves_no_row() {
         let mut keys = Keys::default();
         keys.send_with(1, "c.0", Some(0), 0);
@@ -411,7 +422,7 @@ mod tests {
         keys.send_with(7, "c.3", Some(2), 9);
         let (user, at) = (7u64.to_be_bytes(), [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0]);
         let record = b"\x01\x07\x01c\x01\x00\x09\xc9\x01";
-        let answer = [&[1, 0, 1][..], &[0; 32], &[1, 0, 0]].concat();
+        let answer = [&[1, 0, 9, 1][..], &[0; 32], &[1, 0, 0]].concat();
         for (key, value) in [
             ([&[4][..], &user, b"c\0", &3u64.to_be_bytes()].concat(), answer),
             ([&[5][..], &user, b"c"].concat(), [&[1, 2, 2][..], record].concat()),

@@ -11,11 +11,11 @@ use bytes::Bytes;
 use quorate_wire::{Codec, versioned};
 
 use super::{
-    CLIENTS, CLIENTS_BY_AGE, CLIENTS_BY_USER, KeptAnswer, KeptAnswers, Layout, NUMBERED_ANSWERS,
-    ROWS_BYTES, Record, UsedKey,
+    CLIENTS, CLIENTS_BY_AGE, CLIENTS_BY_USER, DISPLACED_STEP, KeptAnswer, KeptAnswers, Layout,
+    NUMBERED_ANSWERS, ROWS_BYTES, Record, UsedKey,
 };
 use crate::state_machine::{keys, rows};
-use crate::types::{IdempotencyKey, Range, View, ViewError};
+use crate::types::{IdempotencyKey, Lsn, Range, View, ViewError};
 use crate::wasm::EntryContext;
 
 /// The age at which a command dates the records of its client anew, in microseconds. To do that
@@ -27,6 +27,9 @@ const DATING_INTERVAL_US: u64 = 60 * 1_000_000;
 const RELEASED_STEP: (usize, usize) = (4096, 4 << 20);
 /// The same for one step in the removal of an idle client.
 const IDLE_STEP: (usize, usize) = (16, 1 << 20);
+/// A client gives up old answers once its user has less than the room divided by this number left.
+/// The margin keeps one client with a stuck floor from locking out the user's other clients.
+const MARGIN_DIVISOR: u64 = 16;
 /// The kinds of the rows that order clients by age.
 const CLIENT_RECORDS: [u8; 2] = [CLIENTS_BY_USER, CLIENTS_BY_AGE];
 
@@ -34,9 +37,10 @@ const CLIENT_RECORDS: [u8; 2] = [CLIENTS_BY_USER, CLIENTS_BY_AGE];
 struct NumberedAnswer {
     /// The place of the command in its entry.
     index: u32,
+    time_us: u64,
     answer: KeptAnswer,
 }
-versioned!(struct NumberedAnswer { 1 = { index, answer } });
+versioned!(struct NumberedAnswer { 1 = { index, time_us, answer } });
 
 /// A client that numbers its keys.
 struct Client {
@@ -48,6 +52,11 @@ struct Client {
     record: Record,
 }
 versioned!(struct Client { 1 = { floor, kept_from, record } });
+
+/// Returns the number in the key of an answer's row.
+fn number_in(row: &[u8]) -> u64 {
+    u64::from_be_bytes(*row.last_chunk().expect("the key of an answer ends in its number"))
+}
 
 impl Layout {
     fn client(&self, user: u64, client: &str) -> Bytes {
@@ -100,7 +109,12 @@ impl KeptAnswers<'_> {
     /// Raises the floor of the key's client, and drops answers below that floor.
     ///
     /// This comes before the check for room, which a client without room could else never pass.
-    pub(super) fn release(&mut self, key: &IdempotencyKey) -> Result<(), ViewError> {
+    /// `is_old` tells by LSN and time whether an answer may go although it is not released.
+    pub(super) fn release(
+        &mut self,
+        key: &IdempotencyKey,
+        is_old: impl Fn(Lsn, u64) -> bool,
+    ) -> Result<(), ViewError> {
         let (Some(floor), Some((name, number))) = (key.floor, key.client_and_number()) else {
             return Ok(());
         };
@@ -120,8 +134,40 @@ impl KeptAnswers<'_> {
             let next = self.drop_answers(user, [&low, &high], RELEASED_STEP)?;
             client.kept_from = next.unwrap_or(client.floor);
         }
+        client.kept_from = self.displace(name, client.kept_from, is_old)?.min(number);
         self.overlay.put(self.layout.client(user, name), client.pack().into());
         Ok(())
+    }
+
+    /// Drops the old answers of the caller's client while room is short, as for keys without a
+    /// floor. Returns the number from which answers are left.
+    fn displace(
+        &mut self,
+        name: &str,
+        mut kept_from: u64,
+        is_old: impl Fn(Lsn, u64) -> bool,
+    ) -> Result<u64, ViewError> {
+        let user = self.context.caller.id;
+        for _ in 0..DISPLACED_STEP {
+            if self.used_bytes(user)? < self.user_bytes_max - self.user_bytes_max / MARGIN_DIVISOR {
+                break;
+            }
+            let low = self.layout.numbered_answer(user, name, kept_from);
+            let high = keys::end(&self.layout.numbered_answers(user, name));
+            let range = Range { low: &low, high: &high, reverse: false };
+            let Some((row, value)) = self.overlay.scan(range, 1, usize::MAX)?.pairs.pop() else {
+                break;
+            };
+            let lowest: NumberedAnswer = rows::unpack(&row, &value)?;
+            if !is_old(lowest.answer.lsn, lowest.time_us) {
+                break;
+            }
+
+            kept_from = number_in(&row);
+            self.give_back(user, ROWS_BYTES + value.len() as u64)?;
+            self.overlay.delete(row);
+        }
+        Ok(kept_from)
     }
 
     /// Keeps the answer for a numbered key that `admit` has accepted.
@@ -131,7 +177,8 @@ impl KeptAnswers<'_> {
         number: u64,
         answer: KeptAnswer,
     ) -> Result<(), ViewError> {
-        let user = self.context.caller.id;
+        let (user, index, time_us) =
+            (self.context.caller.id, self.context.index, self.context.time_us);
         // The client is missing if its user had no room until `admit` made some.
         if self.client(user, name)?.is_none() {
             let client = self.new_client(name, 0)?;
@@ -139,7 +186,7 @@ impl KeptAnswers<'_> {
         }
 
         let row = self.layout.numbered_answer(user, name, number);
-        let value = NumberedAnswer { index: self.context.index, answer }.pack();
+        let value = NumberedAnswer { index, time_us, answer }.pack();
         self.set_used_bytes(user, self.used_bytes(user)? + ROWS_BYTES + value.len() as u64);
         self.overlay.put(row, value.into());
         Ok(())
@@ -220,8 +267,7 @@ impl KeptAnswers<'_> {
         (rows_max, bytes_max): (usize, usize),
     ) -> Result<Option<u64>, ViewError> {
         let scan = self.overlay.scan(Range { low, high, reverse: false }, rows_max, bytes_max)?;
-        let last = scan.pairs.last().and_then(|(row, _)| row.last_chunk().copied());
-        let next = last.filter(|_| !scan.done).map(u64::from_be_bytes);
+        let next = scan.pairs.last().filter(|_| !scan.done).map(|(row, _)| number_in(row));
 
         let mut bytes = 0;
         for (row, value) in scan.pairs {
