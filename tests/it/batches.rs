@@ -82,7 +82,8 @@ fn until_answered(clients: &[Application], key: &str, body: &Value) -> Value {
 
 #[test]
 fn batches_of_both_kinds_run_once_through_a_killed_leader_and_a_swap() {
-    const CALLS: u32 = 10;
+    // The results are too long for the record by which a command that was sent twice is answered.
+    const CALLS: u32 = 100;
     let mut cluster = Cluster::start(3);
     let [leader, follower, _] = cluster.leader_and_followers();
     publish(&cluster.frontends[leader], modules::SEATS, "1.0.0");
@@ -107,7 +108,7 @@ fn batches_of_both_kinds_run_once_through_a_killed_leader_and_a_swap() {
         }
     };
     let let_more_pass = || {
-        let goal = sent.load(Ordering::Relaxed) + 16;
+        let goal = sent.load(Ordering::Relaxed) + 8;
         eventually("more batches run", || (sent.load(Ordering::Relaxed) >= goal).then_some(()));
     };
     std::thread::scope(|scope| {

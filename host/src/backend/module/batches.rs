@@ -3,13 +3,15 @@
 //! The module evaluates each call as if it had come alone. `state_machine/apply/calls.rs` runs the
 //! calls.
 
+use std::fmt;
 use std::sync::Arc;
 
 use quorate_wire::api::failure_json;
 use quorate_wire::{
     Api, Body, BodyPart, Codec, Failure, HttpAnswer, HttpRequest, Reply, errors, method_and_path,
 };
-use serde::Deserialize;
+use serde::de::{self, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use tokio::task::coop::consume_budget;
 
@@ -32,8 +34,37 @@ const NAME_CHARACTERS_MAX: usize = 100;
 struct BatchBody<'a> {
     #[serde(default)]
     atomic: bool,
-    #[serde(borrow)]
+    #[serde(borrow, deserialize_with = "limited_calls")]
     calls: Vec<CallBody<'a>>,
+}
+
+/// Reads a list of calls, and stops at the first one too many. A body of many short calls would
+/// otherwise take several times its own memory.
+fn limited_calls<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<CallBody<'de>>, D::Error> {
+    struct CallList;
+
+    impl<'de> Visitor<'de> for CallList {
+        type Value = Vec<CallBody<'de>>;
+
+        fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+            write!(out, "a list of 1 to {BATCH_CALLS_MAX} calls")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
+            let mut calls = Vec::new();
+            while calls.len() <= BATCH_CALLS_MAX
+                && let Some(call) = items.next_element()?
+            {
+                calls.push(call);
+            }
+            if !(1..=BATCH_CALLS_MAX).contains(&calls.len()) {
+                return Err(de::Error::custom(format!("send 1 to {BATCH_CALLS_MAX} calls")));
+            }
+            Ok(calls)
+        }
+    }
+
+    input.deserialize_seq(CallList)
 }
 
 /// The arguments stay text, so that the module reads large numbers as exactly as in a single call.
@@ -60,14 +91,10 @@ fn invalid(message: String) -> Failure {
 fn parse(body: &[u8]) -> Result<BatchBody<'_>, Failure> {
     // Editors on Windows begin a file with a byte order mark.
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-    let batch: BatchBody<'_> = serde_json::from_slice(body).map_err(|error| {
+    serde_json::from_slice(body).map_err(|error| {
         let form = r#"{"atomic": false, "calls": [{"call": NAME, "arguments": {..}}, ..]}"#;
         invalid(format!("a batch has the form {form}: {error}"))
-    })?;
-    match batch.calls.len() {
-        1..=BATCH_CALLS_MAX => Ok(batch),
-        count => Err(invalid(format!("a batch has 1 to {BATCH_CALLS_MAX} calls, not {count}"))),
-    }
+    })
 }
 
 /// Returns one call of a batch as a request of its own, with the headers of the batch.
@@ -159,8 +186,11 @@ impl Services {
         request: &Request,
         reply: &mut Reply,
     ) -> Result<(), Failure> {
-        let unreadable =
-            || Failure::of(errors::OUTCOME_UNKNOWN, "the results of the batch cannot be read");
+        let unreadable = || {
+            let message = "the batch has run, but its results were lost, for example in a failover. \
+                           Only a batch with an Idempotency-Key can be repeated for its results";
+            Failure::of(errors::OUTCOME_UNKNOWN, message)
+        };
         let Body::Http(answer) = &mut reply.body else { return Err(unreadable()) };
         let shown = match BatchResults::of_answer(answer).ok_or_else(unreadable)? {
             BatchResults::Each(outcomes) => {

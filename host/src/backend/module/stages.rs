@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Failure, Listing, Reply, errors};
+use quorate_wire::{Body, Failure, Listing, Reply, errors};
 use tokio::time::Instant;
 
 use super::decide::{Decided, Decision, Evaluated};
@@ -483,7 +483,13 @@ impl<'a> StagedRequest<'a> {
         if let Some(turn) = self.turn.take() {
             turn.end(lsn);
         }
-        services.add_position_of(context, &command, &mut reply, lsn);
+        // A command that was sent twice, as in a failover, gets no long reply. Its key has that.
+        let lacks_reply = !matches!(reply.body, Body::Http(_));
+        let key = command.key.as_ref().filter(|_| lacks_reply);
+        match key.and_then(|key| services.first_answer(context, key).ok().flatten()) {
+            Some((first_reply, _)) => reply = first_reply,
+            None => services.add_position_of(context, &command, &mut reply, lsn),
+        }
         let answer = services.answer(context, &self.request, reply, lsn, &command.written).await;
         services.clean_up(command.written);
         self.stop_with(answer?)

@@ -106,6 +106,16 @@ impl EntryRun {
         self.fuel_left < self.limits.fuel
     }
 
+    /// Counts further bytes that are held until the entry is done.
+    pub(crate) fn count_answered(&mut self, bytes: usize) {
+        self.answered_bytes += bytes;
+    }
+
+    /// Returns whether the entry has no room for further replies and events.
+    pub(crate) fn has_answered_enough(&self) -> bool {
+        self.answered_bytes >= ENTRY_ANSWERED_BYTES_MAX
+    }
+
     /// Makes the instance for the first command now. If that fails, the command tries it again and
     /// reports the reason.
     #[must_use]

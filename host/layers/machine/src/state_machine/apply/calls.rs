@@ -10,6 +10,8 @@ use crate::wasm::{Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_M
 /// The size of the results from which on the further calls of a batch do not run, in bytes. The
 /// state keeps the results as one reply. This limit changes outcomes, so it belongs to level 9.
 const RESULTS_BYTES_MAX: usize = REPLY_BYTES_MAX;
+/// The same for the fuel that the calls have used: about 50 ms, for which all other commands wait.
+const BATCH_FUEL_MAX: u64 = 100_000_000;
 
 /// Gives each call in an entry an index of its own.
 ///
@@ -46,6 +48,14 @@ pub(super) fn entry_is_full() -> Outcome {
     let message =
         "the module has used up its fuel for one log entry; nothing was changed. Try again";
     Outcome::Refused(Failure::of(errors::BUSY, message))
+}
+
+/// Returns the outcome of a call that has not run, because the earlier calls of its batch have
+/// reached a limit. Digests cover these words.
+pub(super) fn batch_is_full() -> Outcome {
+    let message = "earlier calls have used up the fuel of the batch or the room for its results; \
+                   this call has not run. Send fewer calls at once";
+    Outcome::Refused(Failure::of(errors::TOO_LARGE, message))
 }
 
 /// Runs the calls of one command.
@@ -85,16 +95,17 @@ impl CallRunner<'_> {
     ) -> Result<(BatchResults, Effects), Fault> {
         let (mut outcomes, mut effects) =
             (Vec::with_capacity(batch.calls.len()), Effects::default());
-        let mut results_bytes = 0;
+        let (mut results_bytes, fuel_before) = (0, self.run.fuel_left());
 
         // A fault leaves this savepoint open, but it also drops the whole overlay.
         self.overlay.savepoint();
         for (position, call) in (0u32..).zip(&batch.calls) {
+            let is_full = results_bytes >= RESULTS_BYTES_MAX
+                || fuel_before - self.run.fuel_left() >= BATCH_FUEL_MAX
+                || self.run.has_answered_enough();
             let outcome = match call {
                 BatchedCall::Refused(failure) => Outcome::Refused(failure.clone()),
-                BatchedCall::Command(_) if results_bytes >= RESULTS_BYTES_MAX => {
-                    Outcome::Rejected(Rejection::Limit)
-                }
+                BatchedCall::Command(_) if is_full => batch_is_full(),
                 BatchedCall::Command(payload) => {
                     let (outcome, own) = self.call(context_of_call(context, position), payload)?;
                     effects.events.extend(own.events);
@@ -110,7 +121,11 @@ impl CallRunner<'_> {
             }
             results_bytes += match &outcome {
                 Outcome::Applied(reply) => reply.len(),
-                Outcome::Refused(failure) => failure.message.len(),
+                Outcome::Refused(failure) => {
+                    // The run counts only replies, but a batch can have a thousand refusals.
+                    self.run.count_answered(failure.message.len());
+                    failure.message.len()
+                }
                 Outcome::Rejected(_) => 0,
             };
             outcomes.push(outcome);

@@ -93,13 +93,17 @@ fn all_calls_of_an_entry_have_rising_indexes_and_seeds_of_their_own() {
 }
 
 #[test]
-fn a_call_that_finds_the_fuel_of_its_entry_used_up_may_try_again() {
+fn a_batch_ends_with_its_fuel_and_a_call_that_finds_its_entry_full_may_try_again() {
     let mut cluster = cluster();
-    let mut payloads = vec!["l"; 100];
-    payloads.push("pa1");
-    let outcomes = each(results(&mut cluster, batch(false, &payloads)));
-    assert_eq!(outcomes[99], Outcome::Rejected(Rejection::OutOfFuel));
-    assert!(matches!(&outcomes[100], Outcome::Refused(failure) if errors::BUSY.is(failure)));
+    let costly = AnyAction::Batch(batch(false, &["l"; 11]));
+    let cheap = AnyAction::Plain(module(&first_b(), "pa1"));
+    let ended = run(&mut cluster, std::iter::repeat_n(costly, 10).chain([cheap]));
+
+    let is = |code: errors::ErrorCode, outcome: &Outcome| matches!(outcome, Outcome::Refused(failure) if code.is(failure));
+    let outcomes = each(BatchResults::of_outcome(&ended[9]).unwrap());
+    assert_eq!(outcomes[9], Outcome::Rejected(Rejection::OutOfFuel));
+    assert!(is(errors::TOO_LARGE, &outcomes[10]), "{outcomes:?}");
+    assert!(is(errors::BUSY, &ended[10]), "{:?}", ended[10]);
     assert_eq!(cluster.value_of_b("a"), None);
 }
 

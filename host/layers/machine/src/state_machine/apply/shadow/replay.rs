@@ -6,7 +6,7 @@ use bytes::Bytes;
 use quorate_wire::Codec;
 
 use super::{ComparedOutcome, Shadow, ShadowEnd};
-use crate::state_machine::apply::calls::{CallIndexes, CallRunner, entry_is_full};
+use crate::state_machine::apply::calls::{CallIndexes, CallRunner, batch_is_full, entry_is_full};
 use crate::state_machine::apply::entry::command_run;
 use crate::state_machine::apply::host::{Host, outcome};
 use crate::state_machine::apply::jobs;
@@ -185,11 +185,11 @@ impl Shadow {
 fn never_ran(outcome: &Outcome) -> bool {
     use Rejection::{Malformed, ModuleChanged, NoModule, Stale};
     matches!(outcome, Outcome::Rejected(ModuleChanged | NoModule | Stale | Malformed))
-        || *outcome == entry_is_full()
+        || [entry_is_full(), batch_is_full()].contains(outcome)
 }
 
-/// Returns a batch in which the calls that found their entry full fail again, even if the tested
-/// module needs less fuel. Returns `None` if such a call has undone the batch.
+/// Returns a batch in which the calls that found their entry or batch full fail again, even if the
+/// tested module needs less fuel. Returns `None` if such a call has undone the batch.
 fn as_it_ran(mut batch: CallBatch, active: &Outcome) -> Option<CallBatch> {
     let Some(results) = BatchResults::of_outcome(active) else { return Some(batch) };
     for (position, outcome) in results.outcomes() {
