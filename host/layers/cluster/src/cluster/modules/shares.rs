@@ -41,7 +41,7 @@ const ALONE_IN_FLIGHT_MAX: u32 = 1024;
 /// The work in flight on one frontend from which on a module that is alone waits: about 10 ms of
 /// the thread `apply`. The first command of another module finds this much ahead of itself.
 const ALONE_WORK_MAX: i128 = 20_000_000;
-/// The interval at which a waiting command looks whether its module is still alone.
+/// The interval at which a waiting command looks whether its module is alone.
 const ALONE_TICK: Duration = Duration::from_millis(250);
 /// Maximum number of commands of one module that wait on a frontend. Further ones are refused.
 const WAITING_MAX: usize = 4096;
@@ -134,14 +134,22 @@ impl Cluster {
         let (machine, view) = (self.machine(), self.machine().view());
         let (fuel_max, rate) =
             (view.limits_of(module).fuel, view.quota_of(name).unwrap_or(COMMAND_RATE));
+        let (began, began_us) = (Instant::now(), view.time_us());
         // Storage keeps the old data while the view exists.
         drop(view);
+
+        // The time of the log stands still while all commands wait. This frontend's own clock may
+        // differ from that time by more than a company lasts.
+        let now_us = || {
+            let waited_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
+            machine.view().time_us().max(began_us.saturating_add(waited_us))
+        };
 
         // Until the first command is applied, each is expected to use all its fuel.
         let load = || ModuleLoad {
             contested_work: machine.contested_work().total(name),
             expected_work: machine.spent(name, WorkKind::Command).expected.unwrap_or(fuel_max),
-            is_alone: !machine.contested_work().has_company(name),
+            is_alone: !machine.contested_work().has_company(name, now_us()),
             rate,
         };
         let admitted = share.admit(load, size);
@@ -198,7 +206,7 @@ impl Share {
             let pause = if is_alone {
                 (budget.reserved() >= ALONE_WORK_MAX).then_some(ALONE_TICK)
             } else {
-                pause
+                pause.map(|pause| pause.min(ALONE_TICK))
             };
             pause.map_or(Ok((expected_work * calls).max(BYTE_WORK * bytes)), Err)
         };

@@ -45,7 +45,7 @@ impl ContestedWork {
         modules.last[0].time_us = Some(time_us);
 
         if let Some(name) = place
-            && modules.has_company(name)
+            && modules.has_company(name, time_us)
         {
             let total = modules.totals.entry(name.to_owned()).or_default();
             *total = total.saturating_add(work);
@@ -57,20 +57,18 @@ impl ContestedWork {
         self.0.lock().totals.get(module).copied().unwrap_or_default()
     }
 
-    /// Returns whether a module has company, as of the last command of any module.
-    pub fn has_company(&self, module: &str) -> bool {
-        self.0.lock().has_company(module)
+    /// Returns whether a module has company at a time of the log.
+    pub fn has_company(&self, module: &str, now_us: u64) -> bool {
+        self.0.lock().has_company(module, now_us)
     }
 }
 
 impl Modules {
-    fn has_company(&self, module: &str) -> bool {
-        let [latest, _] = &self.last;
-        let other = &self.last[usize::from(latest.place.as_deref() == Some(module))];
+    fn has_company(&self, module: &str, now_us: u64) -> bool {
+        let other = &self.last[usize::from(self.last[0].place.as_deref() == Some(module))];
 
         // After a reset of the clock, the other module's command may lie in the future.
-        let is_recent = |(now_us, then_us): (u64, u64)| now_us.abs_diff(then_us) < COMPANY_US;
-        latest.time_us.zip(other.time_us).is_some_and(is_recent)
+        other.time_us.is_some_and(|then_us| now_us.abs_diff(then_us) < COMPANY_US)
     }
 }
 
@@ -82,16 +80,17 @@ mod tests {
     fn only_work_shortly_after_a_command_of_another_module_counts() {
         let work = ContestedWork::default();
         work.note(Some("bank"), 1, 100);
-        assert_eq!((work.has_company("bank"), work.total("bank")), (false, 0));
+        assert_eq!((work.has_company("bank", 1), work.total("bank")), (false, 0));
 
         work.note(None, 2, 100);
         work.note(Some("bank"), 3, 5);
         work.note(Some("bank"), 1 + COMPANY_US, 7);
-        assert_eq!((work.has_company("bank"), work.total("bank")), (true, 12));
+        assert_eq!((work.has_company("bank", 1 + COMPANY_US), work.total("bank")), (true, 12));
+        assert!(!work.has_company("bank", 2 + COMPANY_US), "company ends without a command too");
 
         work.note(Some("bank"), 2 + COMPANY_US, 100);
-        assert_eq!((work.has_company("bank"), work.total("bank")), (false, 12));
+        assert_eq!(work.total("bank"), 12);
         work.note(Some("shop"), 3 + COMPANY_US, 9);
-        assert_eq!((work.has_company("bank"), work.total("shop")), (true, 9));
+        assert_eq!((work.has_company("bank", 3 + COMPANY_US), work.total("shop")), (true, 9));
     }
 }
