@@ -18,7 +18,9 @@ use crate::proto::client::calls_server::Calls;
 use crate::proto::client::{CallRequest, CallResponse};
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::Trace;
-use crate::session::{self, Consistency, HttpReply, Sessions, Statement, StatementContext};
+use crate::session::{
+    self, Audit, AuditEvent, Consistency, HttpReply, Sessions, Statement, StatementContext,
+};
 use crate::types::EventPosition;
 
 /// Maximum length of the name of a call, in bytes. The audit log has the name.
@@ -106,32 +108,47 @@ fn http_request(request: &CallRequest) -> Result<HttpRequest, Failure> {
     })
 }
 
-/// Lets the module answer a call, and records the call in the audit log.
+/// Lets the module answer a call, and records the call in the audit log as one over HTTP.
 async fn run_call(
     sessions: &Sessions,
     client: &CheckedClient,
     module: Option<&str>,
     request: &CallRequest,
 ) -> Result<HttpReply, Failure> {
-    let (began, http) = (Instant::now(), http_request(request)?);
+    let began = Instant::now();
     let context = StatementContext {
         caller: client.login.caller.clone(),
         module: module.map(str::to_owned),
         consistency: Consistency::LinearizableChange,
         ..StatementContext::without_session(began + timeout_of(request.timeout_ms))
     };
-    let statement = Statement::Module(session::Request::Http(http.pack()));
-    let answer = sessions.backend().execute(context, statement).await;
-    let reply = answer.and_then(|answer| match answer.reply.body {
-        Body::Http(http) => Ok(HttpReply::new(http, answer.documents)),
-        _ => Err(Failure::of(errors::OUTCOME_UNKNOWN, "the module gave no HTTP answer")),
-    });
+    let answered = ask_module(sessions, context, request).await;
 
-    let audit = sessions.audit();
-    if audit.is_on() {
-        let call = format!("POST {}", http.path);
-        let (call, failure) = ((module.unwrap_or_default(), call.as_str()), reply.as_ref().err());
-        audit.call_of(client.peer.address, &client.login, call, began.into_std(), failure);
+    if sessions.audit().is_on() {
+        let (error, lsn) = match &answered {
+            Ok((reply, lsn)) => (reply.error_status().unwrap_or(0), *lsn),
+            Err(failure) => (failure.code, 0),
+        };
+        let name = &request.call[..request.call.floor_char_boundary(NAME_BYTES_MAX)];
+        let call = (module.unwrap_or_default(), &*format!("POST /{name}"));
+        let event =
+            Audit::event_of_call(client.peer.address, &client.login, call, began.into_std());
+        sessions.audit().record(AuditEvent { error, lsn, ..event });
     }
-    reply
+    answered.map(|(reply, _)| reply)
+}
+
+/// Returns the module's answer to a call, with its LSN.
+async fn ask_module(
+    sessions: &Sessions,
+    context: StatementContext,
+    request: &CallRequest,
+) -> Result<(HttpReply, u64), Failure> {
+    let statement = Statement::Module(session::Request::Http(http_request(request)?.pack()));
+    let backend = sessions.backend();
+    let answer = backend.execute(context, statement).await?;
+    match answer.reply.body {
+        Body::Http(http) => Ok((HttpReply::new(http, answer.documents), answer.lsn)),
+        _ => Err(Failure::of(errors::OUTCOME_UNKNOWN, "the module gave no HTTP answer")),
+    }
 }

@@ -126,15 +126,28 @@ impl Audit {
         if !self.is_on() {
             return;
         }
+        let error = failure.map_or(0, |failure| failure.code);
         self.record(AuditEvent {
+            error,
+            ..Self::event_of_call(address, login, (module, call), began)
+        });
+    }
+
+    /// Returns the event for a call outside of a session that has succeeded.
+    pub(crate) fn event_of_call(
+        address: IpAddr,
+        login: &Login,
+        (module, call): (&str, &str),
+        began: Instant,
+    ) -> AuditEvent {
+        AuditEvent {
             client: address.to_canonical().to_string(),
             user: login.caller.name.clone(),
             account: login.account.to_string(),
-            error: failure.map_or(0, |failure| failure.code),
             module: module[..module.floor_char_boundary(USER_BYTES_MAX)].to_owned(),
             statement: call.to_owned(),
             ..AuditEvent::ended(AuditKind::Statement, began)
-        });
+        }
     }
 
     /// Records an event. Does not wait for the disk. An event without an id gets that of the

@@ -96,6 +96,11 @@ impl HttpReply {
         Self { status: answer.status, headers: answer.headers, body: body.collect() }
     }
 
+    /// Returns the status if the answer refuses its request.
+    pub(crate) fn error_status(&self) -> Option<u16> {
+        Some(self.status).filter(|status| *status >= REFUSED_MIN)
+    }
+
     /// Returns a text as the answer of the host itself.
     pub fn text(status: u16, text: &str) -> Self {
         let header = Header {
@@ -120,8 +125,7 @@ impl Session {
         let result = self.ask_module(request, &statement).await;
         self.sessions.note(began, result.is_err());
         let error = match &result {
-            Ok(reply) if reply.status >= REFUSED_MIN => reply.status,
-            Ok(_) => 0,
+            Ok(reply) => reply.error_status().unwrap_or(0),
             Err(failure) => failure.code,
         };
         let statement = &statement;
