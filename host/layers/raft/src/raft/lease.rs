@@ -49,6 +49,9 @@ pub(super) struct Lease {
     term: AtomicU64,
     /// The latest term whose leader is known to have handed over.
     handed_over: watch::Sender<u64>,
+    /// The term of the last leader that has chosen this frontend as its successor, and the last
+    /// entry of that leader.
+    succession: Mutex<Option<(u64, Option<LogId>)>>,
     /// The latest term for which this frontend has granted a pre-vote.
     promised: AtomicU64,
     /// True if this follower's calls to its leader have failed for long.
@@ -104,6 +107,7 @@ impl Lease {
             unanswered,
             term,
             handed_over: watch::Sender::new(0),
+            succession: Mutex::default(),
             promised: AtomicU64::new(0),
             is_neglected,
             uncalled: Mutex::default(),
@@ -135,7 +139,7 @@ impl Lease {
     /// timeout does not begin.
     pub fn quiet_time(&self, vote: &Vote) -> Duration {
         match vote.committed {
-            true if self.is_handed_over(vote.leader_id.term) => {
+            true if self.awaits_successor(vote.leader_id.term) => {
                 self.timing().lease() + self.paces.election_time()
             }
             true => self.timing().lease(),
@@ -143,6 +147,19 @@ impl Lease {
             false if vote.leader_id.node_id == NOBODY => Duration::ZERO,
             false => self.paces.election_time(),
         }
+    }
+
+    /// Returns whether the successor of a term's leader may be holding its election. A successor
+    /// that lacks entries of that leader holds none, so it must not wait for itself.
+    fn awaits_successor(&self, term: u64) -> bool {
+        let chosen = self.succession.lock().filter(|(chosen_in, _)| *chosen_in == term);
+        let lacks_entries = chosen.is_some_and(|(_, last)| self.paces.log.positions().last < last);
+        self.is_handed_over(term) && !lacks_entries
+    }
+
+    /// Notes that the leader with this vote and last entry has chosen this frontend to succeed it.
+    pub fn note_succession(&self, leader: &Vote, last: Option<LogId>) {
+        *self.succession.lock() = Some((leader.leader_id.term, last));
     }
 
     /// Notes this frontend's own evidence that the leader of a term has crashed.

@@ -391,6 +391,9 @@ impl Peer for Service {
         let request = wire::transfer_in(request.into_inner(), limit).map_err(unusable)?;
         check_vote(request.from_leader(), sender, true)?;
         self.check_admitted()?;
+        if request.to_node_id() == self.raft.node_id() {
+            self.lease.note_succession(request.from_leader(), request.last_log_id().copied());
+        }
         self.lease.note_handover(request.from_leader());
         let response = self.raft.handle_transfer_leader(request).await.map_err(stopped)?;
         Ok(Response::new(wire::transferred_out(response)))
