@@ -99,7 +99,9 @@ fn a_batch_ends_with_its_fuel_and_a_call_that_finds_its_entry_full_may_try_again
     let cheap = AnyAction::Plain(module(&first_b(), "pa1"));
     let ended = run(&mut cluster, std::iter::repeat_n(costly, 10).chain([cheap]));
 
-    let is = |code: errors::ErrorCode, outcome: &Outcome| matches!(outcome, Outcome::Refused(failure) if code.is(failure));
+    let is = |code: errors::ErrorCode, outcome: &Outcome| -> bool {
+        matches!(outcome, Outcome::Refused(failure) if code.is(failure))
+    };
     let outcomes = each(BatchResults::of_outcome(&ended[9]).unwrap());
     assert_eq!(outcomes[9], Outcome::Rejected(Rejection::OutOfFuel));
     assert!(is(errors::TOO_LARGE, &outcomes[10]), "{outcomes:?}");

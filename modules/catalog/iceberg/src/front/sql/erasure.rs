@@ -74,7 +74,7 @@ pub fn warnings(scope: &Scope<'_>, action: &Action) -> Vec<String> {
         warnings.extend(reasons.into_iter().map(warning));
     }
 
-    // A branch reads the table as it was at an earlier point in time, so the branch loses the table.
+    // A branch reads the table as of an earlier point in time, so the branch loses the table.
     let open = branches::all(scope.store, *warehouse).take(NAMED_REFS_MAX);
     let names = Vec::from_iter(open.map(|branch| branch.name));
     if !names.is_empty() {
