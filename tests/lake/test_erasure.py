@@ -153,7 +153,10 @@ class Recipe(Warehouse):
         before = {table: self.ids(table) for table in tables}
         traces = self.traces()
         self.assertGreater(len(traces), 2 * len(tables))
-        self.assertEqual([warning for table in tables for warning in self.erase(table)], [])
+        # No warning says that a value stays. The open branch loses each table.
+        warnings = [warning.split(".")[0] for table in tables for warning in self.erase(table)]
+        of_branch = "Branches of the catalog lose the table, among them: open"
+        self.assertEqual(warnings, [of_branch] * len(tables))
         self.assert_gone_after_a_cleanup()
         self.assertEqual({table: self.ids(table) for table in tables}, before)
 
