@@ -157,9 +157,9 @@ fn an_abort_costs_only_its_command_whatever_happens_meanwhile() {
 
 #[test]
 fn all_invariants_hold_over_many_seeds() {
-    // These seeds change modules, roles and addresses more often than most others. In the last one,
-    // a successor lacks entries and takes its disk for slow.
-    let seeds = (140_517..).take(70).chain([800_116]);
+    // These seeds change modules, roles and addresses more often than most others. In the last two,
+    // a voter takes its disk for slow, and could wait for an election that cannot succeed.
+    let seeds = (140_517..).take(70).chain([800_116, 810_413]);
     let tally = batch(Variant::default(), 2).run(seeds, |_| false);
     // Rarer events have scenarios.
     let events = [

@@ -208,7 +208,11 @@ impl Service {
             self.raft.pre_vote(request.clone()).await.map_err(stopped)?;
         let is_current = request.last_log_id >= last_log_id && request.vote >= vote;
         let standing = Standing::read(&self.raft).await?;
-        let disturbs = request.vote != vote && self.lease.is_electing(&standing);
+        // A voter with a longer log refuses this candidate, which may then wait in vain for its
+        // election. Each candidate that yields so is followed by a better one, so this ends.
+        let is_candidate = vote.leader_id.node_id == *self.raft.node_id();
+        let yields = is_candidate && request.last_log_id > last_log_id;
+        let disturbs = request.vote != vote && self.lease.is_electing(&standing) && !yields;
         let is_shunned = self.lease.shuns(request.vote.leader_id.node_id);
         let is_free = !disturbs && !is_shunned && !self.lease.holds(&standing);
         Ok(VoteResponse::new(vote, last_log_id, is_current && is_free))
