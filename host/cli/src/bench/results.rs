@@ -55,7 +55,8 @@ pub fn line(progress: &Progress) -> String {
 /// Prints the results, or writes them into a file.
 pub fn tell(arguments: &Arguments, report: &Report) -> anyhow::Result<()> {
     let (is_call, stream) = (matches!(arguments.workload, Kind::Call), arguments.stream);
-    let batch = arguments.call.batch.filter(|_| is_call);
+    // Only the workload call sends batches.
+    let batch = if is_call { arguments.call.batch } else { None };
     let results = Results {
         version: env!("CARGO_PKG_VERSION"),
         workload: arguments.workload,

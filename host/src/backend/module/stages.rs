@@ -484,11 +484,13 @@ impl<'a> StagedRequest<'a> {
             turn.end(lsn);
         }
         // A command that was sent twice, as in a failover, gets no long reply. Its key has that.
-        let lacks_reply = !matches!(reply.body, Body::Http(_));
-        let key = command.key.as_ref().filter(|_| lacks_reply);
-        match key.and_then(|key| services.first_answer(context, key).ok().flatten()) {
-            Some((first_reply, _)) => reply = first_reply,
-            None => services.add_position_of(context, &command, &mut reply, lsn),
+        if !matches!(reply.body, Body::Http(_))
+            && let Some(key) = &command.key
+            && let Ok(Some((first_reply, _))) = services.first_answer(context, key)
+        {
+            reply = first_reply;
+        } else {
+            services.add_position_of(context, &command, &mut reply, lsn);
         }
         let answer = services.answer(context, &self.request, reply, lsn, &command.written).await;
         services.clean_up(command.written);

@@ -63,8 +63,11 @@ impl IdempotencyKey {
     pub fn client_and_number(&self) -> Option<(&str, u64)> {
         let (client, digits) = self.text.rsplit_once('.')?;
         let is_plain = digits == "0" || digits.starts_with(|first| matches!(first, '1'..='9'));
-        let number = digits.parse().ok().filter(|_| is_plain && !client.is_empty())?;
-        Some((client, number))
+        // `parse` alone would also take `+17` and `017`.
+        if !is_plain || client.is_empty() {
+            return None;
+        }
+        Some((client, digits.parse().ok()?))
     }
 }
 

@@ -45,7 +45,11 @@ impl Run<'_> {
             guest.beside.entry(digest).or_insert_with(begin)
         } else {
             guest.default.get_or_insert_with(|| {
-                let ready = self.guests.next.take().filter(|_| self.tracer.is_none());
+                let ready = self.guests.next.take();
+                // The instance that was made in advance records no calls.
+                if self.tracer.is_some() {
+                    return begin();
+                }
                 ready.filter(|ready| ready.is_of(&active.module)).unwrap_or_else(begin)
             })
         };

@@ -267,7 +267,8 @@ impl KeptAnswers<'_> {
         (rows_max, bytes_max): (usize, usize),
     ) -> Result<Option<u64>, ViewError> {
         let scan = self.overlay.scan(Range { low, high, reverse: false }, rows_max, bytes_max)?;
-        let next = scan.pairs.last().filter(|_| !scan.done).map(|(row, _)| number_in(row));
+        // A scan that has reached the end of its range leaves no answer.
+        let next = if scan.done { None } else { scan.pairs.last().map(|(row, _)| number_in(row)) };
 
         let mut bytes = 0;
         for (row, value) in scan.pairs {

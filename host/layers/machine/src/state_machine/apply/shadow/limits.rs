@@ -16,10 +16,14 @@ pub(super) fn sets_fuel(settings: &[(String, String)]) -> bool {
 fn has_run_out(command: &Bytes, outcome: &Outcome) -> bool {
     let out_of_fuel = Outcome::Rejected(Rejection::OutOfFuel);
     let action = AnyCommand::unpack_shared(command).map(|command| command.action);
-    match BatchResults::of_outcome(outcome).filter(|_| matches!(action, Ok(AnyAction::Batch(_)))) {
-        Some(results) => results.outcomes().iter().any(|(_, outcome)| **outcome == out_of_fuel),
-        None => *outcome == out_of_fuel,
+
+    // The reply of a single call could look like the results of a batch.
+    if matches!(action, Ok(AnyAction::Batch(_)))
+        && let Some(results) = BatchResults::of_outcome(outcome)
+    {
+        return results.outcomes().iter().any(|(_, outcome)| **outcome == out_of_fuel);
     }
+    *outcome == out_of_fuel
 }
 
 impl Shadow {
