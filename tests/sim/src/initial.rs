@@ -16,6 +16,7 @@ use quorate::types::ClusterId;
 
 use super::changes::wipe;
 use super::faults;
+use super::frontend::Running;
 use super::network::Network;
 use super::oracle::Oracle;
 use super::plan::weather;
@@ -147,7 +148,9 @@ impl World {
     fn scale_down(&mut self) -> bool {
         self.context.count("initial members: scaled down");
         for at in self.plan.hosts..self.hosts.len() {
-            self.run_on(at, |running| async move { give_back_vote(&running.health).await });
+            if !self.give_back_vote(at) {
+                return false;
+            }
             self.crash(at, "it has stopped gracefully", true);
             (self.hosts[at].starts_at, self.hosts[at].is_used) = (None, false);
         }
@@ -161,6 +164,18 @@ impl World {
         let are_dropped =
             |world: &Self| (world.plan.hosts..world.hosts.len()).all(|at| world.is_dropped(at));
         self.until(WHOLE_MS, "absent frontends are dropped", are_dropped)
+    }
+
+    /// Lets a frontend give back its vote. Returns false after a violation.
+    ///
+    /// A write that failed just before the faults ended may still end the frontend. A frontend that
+    /// has crashed keeps its vote, so the graceful stop waits for the restart.
+    fn give_back_vote(&mut self, at: usize) -> bool {
+        let give_back = |running: Running| async move { give_back_vote(&running.health).await };
+        if self.run_on(at, give_back).is_none() && self.until_whole() {
+            self.run_on(at, give_back);
+        }
+        self.context.violation().is_none()
     }
 
     /// Injects the faults of the plan for a time. Returns false after a violation.
