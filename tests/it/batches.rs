@@ -1,6 +1,7 @@
 //! Batches: many calls of a service in one request.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::time::Duration;
 
 use quorate_tests::application::Application;
 use quorate_tests::{Cluster, eventually, modules};
@@ -84,6 +85,8 @@ fn until_answered(clients: &[Application], key: &str, body: &Value) -> Value {
 fn batches_of_both_kinds_run_once_through_a_killed_leader_and_a_swap() {
     // The results are too long for the record by which a command that was sent twice is answered.
     const CALLS: u32 = 100;
+    // Without a pause, the seats that the swap checks would grow as fast as the machine allows.
+    const PAUSE: Duration = Duration::from_millis(100);
     let mut cluster = Cluster::start(3);
     let [leader, follower, _] = cluster.leader_and_followers();
     publish(&cluster.frontends[leader], modules::SEATS, "1.0.0");
@@ -105,6 +108,7 @@ fn batches_of_both_kinds_run_once_through_a_killed_leader_and_a_swap() {
                 let succeeded = results.filter(|it| it["result"].is_object()).count();
                 assert_eq!(succeeded, CALLS as usize, "{answer}");
             }
+            std::thread::sleep(PAUSE);
         }
     };
     let let_more_pass = || {

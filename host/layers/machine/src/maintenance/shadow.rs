@@ -10,7 +10,7 @@
 //!
 //! The copies share table files with the snapshot by hard links. They are in a folder of their own,
 //! which is removed after the run, or at the next start of the frontend. A run changes neither the
-//! log nor the state of the frontend. It uses a thread with the lowest priority, and only one run
+//! log nor the state of the frontend. It uses a thread with a lower priority, and only one run
 //! is possible at a time.
 //!
 //! The run replays the newest entries, up to the requested number, but none from before the
@@ -44,8 +44,9 @@ use crate::wasm::{Fault, lower_priority};
 pub const ENTRIES_DEFAULT: u64 = 10_000;
 /// Largest number of entries to replay. Higher limits are reduced to it.
 pub const ENTRIES_MAX: u64 = 1_000_000;
-/// The lowest priority on Linux.
-const NICENESS: i32 = 19;
+/// The priority of a run, which equals that of the compiler: an operator waits for both. At the
+/// lowest priority, a run gets under 1 % of a busy processor, and a swap under load times out.
+const NICENESS: i32 = 5;
 /// The number of times that a run begins again because its entries were purged from the log.
 const RESTARTS_MAX: usize = 3;
 
