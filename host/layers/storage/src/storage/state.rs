@@ -4,6 +4,7 @@
 //! latest commits, but never one commit without all later ones. The log then replays them.
 //! [`StateStore::flush`] makes all commits durable. An orderly close does too.
 
+mod compact_bytes;
 mod directories;
 mod known_ranges;
 mod memory;

@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 
+use super::compact_bytes::CompactBytes;
 use super::known_ranges::{KnownRanges, Sample};
 use crate::types::{Range, Scan, Writes};
 
@@ -52,9 +53,9 @@ pub(super) struct Committing<'a> {
 }
 
 struct Part {
-    rows: HashMap<Bytes, Row>,
+    rows: HashMap<CompactBytes, Row>,
     /// The keys in the order in which they were added.
-    order: VecDeque<Bytes>,
+    order: VecDeque<CompactBytes>,
     bytes: usize,
     bytes_max: usize,
 }
@@ -67,14 +68,18 @@ impl Default for Part {
 
 struct Row {
     /// `None` if the state does not have the key.
-    value: Option<Bytes>,
+    value: Option<CompactBytes>,
     /// The row has had this value since this commit or an earlier one.
     since: u64,
 }
 
 impl Row {
+    fn new(value: Option<&Bytes>, since: u64) -> Self {
+        Self { value: value.map(CompactBytes::of), since }
+    }
+
     fn bytes(&self, key: &[u8]) -> usize {
-        FIXED_BYTES + key.len() + self.value.as_ref().map_or(0, Bytes::len)
+        FIXED_BYTES + key.len() + self.value.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -129,19 +134,19 @@ impl RowCache {
     pub fn get(&self, key: &[u8], commit: u64) -> Option<Option<Bytes>> {
         let part = self.part(key);
         let row = part.rows.get(key).filter(|row| row.since <= commit)?;
-        Some(row.value.clone())
+        Some(row.value.as_ref().map(CompactBytes::to_bytes))
     }
 
     /// Remembers the value that a key had after `commit`, unless a later commit has begun.
     pub fn add(&self, key: &[u8], value: Option<&Bytes>, commit: u64) {
-        let row = Row { value: value.cloned(), since: commit };
+        let row = Row::new(value, commit);
         if row.bytes(key) > ROW_BYTES_MAX {
             return;
         }
         let mut part = self.part(key);
         // A commit that begins after this check waits for this part before it changes the row.
         if self.begun.load(Ordering::SeqCst) == commit {
-            part.add(Bytes::copy_from_slice(key), row);
+            part.add(CompactBytes::copy_of(key), row);
         }
     }
 
@@ -178,7 +183,7 @@ impl Drop for Committing<'_> {
 }
 
 impl Part {
-    fn add(&mut self, key: Bytes, row: Row) {
+    fn add(&mut self, key: CompactBytes, row: Row) {
         self.bytes += row.bytes(&key);
         match self.rows.insert(key.clone(), row) {
             Some(replaced) => self.bytes -= replaced.bytes(&key),
@@ -191,10 +196,10 @@ impl Part {
     fn change(&mut self, key: &[u8], value: Option<&Bytes>, since: u64) {
         let Some(row) = self.rows.get_mut(key) else { return };
         self.bytes -= row.bytes(key);
-        *row = Row { value: value.cloned(), since };
+        *row = Row::new(value, since);
         if row.bytes(key) > ROW_BYTES_MAX {
             self.rows.remove(key);
-            self.order.retain(|remembered| remembered != key);
+            self.order.retain(|remembered| **remembered != *key);
             return;
         }
         self.bytes += row.bytes(key);
