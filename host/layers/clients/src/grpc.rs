@@ -8,6 +8,7 @@ mod calls;
 mod converse;
 mod convert;
 mod execute;
+mod gathering;
 mod health;
 mod login;
 mod memory;
@@ -19,6 +20,7 @@ use bytes::BytesMut;
 use converse::StreamedRequest;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};
+use gathering::Gathering;
 use login::Entrance;
 use memory::{Sent, Undecoded};
 use quorate_sql::SystemPrivilege;
@@ -114,7 +116,7 @@ pub async fn serve(
     let service = Arc::new(ClientService { services: Arc::clone(&services), stop: stop.clone() });
     let watched = Arc::clone(&services);
     let draining = async move { health::follow(reporter, &*watched, is_ready, stop).await };
-    let incoming = incoming(listener, &services, Port::Rpc);
+    let incoming = incoming(listener, &services, Port::Rpc).map_ok(Gathering::new);
     let clients = Arc::clone(&services.sessions().settings().memory);
     let counting = ServiceBuilder::new()
         .map_request(move |request| memory::count_request(request, &clients))
