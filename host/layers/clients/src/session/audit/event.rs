@@ -8,6 +8,9 @@ use quorate_wire::Place;
 use super::AuditFormat;
 use crate::types::{format_time, wall_clock_us};
 
+/// The size of a line with a short statement, in bytes.
+const USUAL_LINE_BYTES: usize = 512;
+
 /// The kind of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AuditKind {
@@ -133,14 +136,14 @@ impl AuditEvent {
             AuditKind::Login => "connection",
             AuditKind::Statement => "query",
         };
-        let mut line = String::new();
+        let mut line = String::with_capacity(USUAL_LINE_BYTES);
         match format {
             AuditFormat::Text => {
                 let time = format_time(self.began_us);
                 // Writing to a string cannot fail.
                 let _ = write!(line, "{time}.{:03}Z [{logger}] ", began_ms % 1000);
                 for (name, field) in fields {
-                    let _ = write!(line, "|{name}=");
+                    line.extend(["|", name, "="]);
                     field.put_text(&mut line, name == "Stmt");
                 }
             }
@@ -176,6 +179,10 @@ impl Field<'_> {
             Self::Number(number) => return line.push_str(&number.to_string()),
             Self::Flag(flag) => return line.push_str(if *flag { "true" } else { "false" }),
         };
+        // Nearly all texts have nothing to escape.
+        if text.bytes().all(|byte| matches!(byte, b' '..=b'{')) {
+            return line.push_str(text);
+        }
         for letter in text.chars() {
             match letter {
                 '\n' => line.push_str("\\n"),
