@@ -11,6 +11,7 @@ mod lake;
 #[cfg(feature = "lake")]
 mod mixed;
 mod results;
+mod shared_stream;
 mod site;
 
 use std::path::PathBuf;

@@ -9,10 +9,10 @@ use clap::Args;
 use quorate::proto::client::{CallRequest, CallResponse};
 use serde::Serialize;
 use template::Template;
-use tokio::sync::Mutex;
 use tonic::{Response, Status};
 
 use super::Workload;
+use super::shared_stream::SharedStream;
 use super::site::Site;
 use crate::client::calls::{self, CallStream, IdempotencyKeys};
 use crate::client::{ServiceClient, call_error};
@@ -54,7 +54,7 @@ pub struct Call<'a> {
 /// A connection, and the stream that its clients share.
 struct Connection {
     client: ServiceClient,
-    stream: Mutex<Option<Arc<CallStream>>>,
+    stream: SharedStream<CallStream>,
 }
 
 pub struct CallClient {
@@ -67,15 +67,8 @@ pub struct CallClient {
 }
 
 impl Connection {
-    /// Returns the stream. Begins a new one if there is none or it has ended.
     async fn stream(&self) -> Result<Arc<CallStream>, Status> {
-        let mut shared = self.stream.lock().await;
-        if let Some(stream) = shared.as_ref().filter(|stream| !stream.has_ended()) {
-            return Ok(Arc::clone(stream));
-        }
-        let stream = Arc::new(CallStream::begin(&mut self.client.clone()).await?);
-        *shared = Some(Arc::clone(&stream));
-        Ok(stream)
+        self.stream.get(async { CallStream::begin(&mut self.client.clone()).await }).await
     }
 }
 
@@ -89,7 +82,8 @@ impl Workload for Call<'_> {
         let mut connections = Vec::new();
         for address in self.site.connection_addresses(count) {
             let client = self.site.connector.connect_to_services(address).await?;
-            connections.push(Connection { client, stream: Mutex::default() });
+            connections
+                .push(Connection { client, stream: SharedStream::new(CallStream::has_ended) });
         }
         let connections: Arc<[Connection]> = connections.into();
         let options = Arc::new(self.options.clone());

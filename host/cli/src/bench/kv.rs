@@ -9,9 +9,9 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
 use serde::Serialize;
-use tokio::sync::Mutex;
 use tonic::{Response, Status};
 
+use super::shared_stream::SharedStream;
 use super::site::{PARALLEL, Site, TIMEOUT};
 use super::{Workload, Writes};
 use crate::client::conversation::Conversation;
@@ -56,7 +56,7 @@ pub struct Kv<'a> {
 /// A connection, and the stream that its clients share.
 struct Connection {
     client: Client,
-    stream: Mutex<Option<Arc<Conversation>>>,
+    stream: SharedStream<Conversation>,
 }
 
 #[derive(Clone)]
@@ -76,15 +76,8 @@ pub struct KvClient {
 }
 
 impl Connection {
-    /// Returns the stream. Begins a new one if there is none or it has ended.
     async fn stream(&self) -> Result<Arc<Conversation>, Status> {
-        let mut shared = self.stream.lock().await;
-        if let Some(stream) = shared.as_ref().filter(|stream| !stream.has_ended()) {
-            return Ok(Arc::clone(stream));
-        }
-        let stream = Arc::new(Conversation::begin(&mut self.client.clone()).await?);
-        *shared = Some(Arc::clone(&stream));
-        Ok(stream)
+        self.stream.get(async { Conversation::begin(&mut self.client.clone()).await }).await
     }
 }
 
@@ -136,7 +129,8 @@ impl Workload for Kv<'_> {
         let mut connections = Vec::new();
         for address in self.site.connection_addresses(count) {
             let client = self.site.connector.connect(address).await?;
-            connections.push(Connection { client, stream: Mutex::default() });
+            connections
+                .push(Connection { client, stream: SharedStream::new(Conversation::has_ended) });
         }
         let Options { keys, key_size, value_size, stale } = *self.options;
         let connections: Arc<[Connection]> = connections.into();
