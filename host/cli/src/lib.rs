@@ -152,7 +152,6 @@ impl Exit {
 
 /// Parses the arguments, runs the command and ends the process.
 pub fn main() -> ! {
-    allocator::configure();
     let arguments = help::parse();
     let done = match arguments.command {
         Command::Start(arguments) if arguments.daemon => daemon::launch(&arguments),

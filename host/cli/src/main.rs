@@ -1,5 +1,8 @@
 //! The program `quorate`. It runs a frontend, or a command for operators.
 
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod jemalloc;
+
 fn main() {
     quorate_cli::main()
 }
