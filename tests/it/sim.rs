@@ -157,9 +157,10 @@ fn an_abort_costs_only_its_command_whatever_happens_meanwhile() {
 
 #[test]
 fn all_invariants_hold_over_many_seeds() {
-    // These seeds change modules, roles and addresses more often than most others. In the last two,
-    // a voter takes its disk for slow, and could wait for an election that cannot succeed.
-    let seeds = (140_517..).take(70).chain([800_116, 810_413]);
+    // These seeds change modules, roles and addresses more often than most others. In the next two,
+    // a voter takes its disk for slow, and could wait for an election that cannot succeed. In the
+    // last one, a leader whose entries do not commit could be elected again.
+    let seeds = (140_517..).take(70).chain([800_116, 810_413, 840_577]);
     let tally = batch(Variant::default(), 2).run(seeds, |_| false);
     // Rarer events have scenarios.
     let events = [

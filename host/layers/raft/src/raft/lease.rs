@@ -49,6 +49,8 @@ pub(super) struct Lease {
     term: AtomicU64,
     /// The latest term whose leader is known to have handed over.
     handed_over: watch::Sender<u64>,
+    /// The latest term in which this frontend has handed over because its entries did not commit.
+    stuck_term: AtomicU64,
     /// The term of the last leader that has chosen this frontend as its successor, and the last
     /// entry of that leader.
     succession: Mutex<Option<(u64, Option<LogId>)>>,
@@ -107,6 +109,7 @@ impl Lease {
             unanswered,
             term,
             handed_over: watch::Sender::new(0),
+            stuck_term: AtomicU64::new(0),
             succession: Mutex::default(),
             promised: AtomicU64::new(0),
             is_neglected,
@@ -144,9 +147,27 @@ impl Lease {
             }
             true => self.timing().lease(),
             false if Some(vote.leader_id) == self.loaded => Duration::ZERO,
-            false if vote.leader_id.node_id == NOBODY => Duration::ZERO,
+            false if vote.leader_id.node_id == NOBODY => self.rest_after(vote.leader_id.term),
             false => self.paces.election_time(),
         }
+    }
+
+    /// Returns the time for which this frontend does not stand after the leader of a term has
+    /// stepped down. A leader whose entries did not commit has the longest log, and its small
+    /// messages arrive. So it would win before the others, and then be stuck again.
+    fn rest_after(&self, term: u64) -> Duration {
+        let was_stuck = self.stuck_term.load(Ordering::Relaxed) == term;
+        if was_stuck { self.chance_of_others() } else { Duration::ZERO }
+    }
+
+    /// Returns the time in which each other voter stands at least once.
+    fn chance_of_others(&self) -> Duration {
+        2 * self.timing().own_election()
+    }
+
+    /// Notes that this frontend hands over because its entries of a term do not commit.
+    pub fn note_stuck(&self, term: u64) {
+        self.stuck_term.store(term, Ordering::Relaxed);
     }
 
     /// Returns whether the successor of a term's leader may be holding its election. A successor
@@ -196,7 +217,7 @@ impl Lease {
     /// own calls work and its log is the longest, so it would win each election. It gets no
     /// pre-vote until the other voters have had their chance.
     pub fn shuns(&self, candidate: NodeId) -> bool {
-        let chance = 2 * self.timing().own_election();
+        let chance = self.chance_of_others();
         self.uncalled
             .lock()
             .is_some_and(|(leader, at)| leader == candidate && at.elapsed() < chance)

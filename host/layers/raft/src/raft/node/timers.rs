@@ -10,7 +10,8 @@
 //! - After a vote, it gives slow disks time for that election.
 //! - It begins a new term only after a [pre-vote](super::pre_vote).
 //! - A leader that hears no majority pauses its heartbeats.
-//! - A leader whose successor does not take over steps down, and stands like any voter.
+//! - A leader whose successor does not take over steps down, and stands like any voter. If its
+//!   entries did not commit, it lets the others stand first.
 //!
 //! They only decide when an election begins. Raft is safe with elections at any time, and no read
 //! relies on a lease. So a wrong rule or clock can cost a pause, but no entry and no stale read.

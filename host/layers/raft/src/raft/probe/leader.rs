@@ -201,6 +201,9 @@ impl Probes {
             false => "a majority cannot call this frontend. Check that its edit_log_port is open",
         };
         crate::logging::warn!(%to, "transferring leadership: {why}");
+        if is_stuck {
+            self.lease.note_stuck(term);
+        }
         self.lease.note_handover(&metrics.vote);
         self.raft.trigger().transfer_leader(*to).await.ok();
     }
