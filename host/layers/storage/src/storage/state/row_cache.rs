@@ -107,10 +107,15 @@ impl RowCache {
     pub fn begin(&self, writes: &Writes) -> Committing<'_> {
         let committing = self.enter();
         let since = self.begun.load(Ordering::Relaxed);
-        for (key, value) in writes {
-            self.part(key).change(key, value.as_ref(), since);
-            self.ranges.lock().change(key, value.is_none());
+        // Without a lock between two rows, the processor can fetch both from memory at once.
+        let mut by_part: [Vec<_>; PARTS] = Default::default();
+        writes.iter().for_each(|row| by_part[part_of(row.0)].push(row));
+        for (part, rows) in self.parts.iter().zip(by_part).filter(|(_, rows)| !rows.is_empty()) {
+            let mut part = part.lock();
+            rows.into_iter().for_each(|(key, value)| part.change(key, value.as_ref(), since));
         }
+        let mut ranges = self.ranges.lock();
+        writes.iter().for_each(|(key, value)| ranges.change(key, value.is_none()));
         committing
     }
 
@@ -169,11 +174,14 @@ impl RowCache {
         }
     }
 
-    /// Locks the part for a key, which the sum of its bytes chooses.
     fn part(&self, key: &[u8]) -> MutexGuard<'_, Part> {
-        let sum = key.iter().copied().fold(0, u8::wrapping_add);
-        self.parts[usize::from(sum) % PARTS].lock()
+        self.parts[part_of(key)].lock()
     }
+}
+
+/// Returns the part for a key, which the sum of its bytes chooses.
+fn part_of(key: &[u8]) -> usize {
+    usize::from(key.iter().copied().fold(0, u8::wrapping_add)) % PARTS
 }
 
 impl Drop for Committing<'_> {
