@@ -92,18 +92,20 @@ impl Layout {
         [self.key(by_user, &[&user, &lsn, &index]), self.key(by_age, &[&lsn, &index])]
     }
 
-    /// Looks a key up in the rows that `get` reads.
+    /// Looks a key up.
     fn find(
         &self,
-        get: impl Fn(&[u8]) -> Result<Option<Bytes>, ViewError>,
+        state: &Overlay,
         user: u64,
         key: &IdempotencyKey,
     ) -> Result<Option<UsedKey>, ViewError> {
         let row = self.answer(user, &key.text);
-        match get(&row)? {
-            Some(value) => Ok(Some(UsedKey::Answered(rows::unpack(&row, &value)?))),
-            None => self.find_numbered(get, user, key),
+        if self.may_have_plain_answer(state, user, key)?
+            && let Some(value) = state.get(&row)?
+        {
+            return Ok(Some(UsedKey::Answered(rows::unpack(&row, &value)?)));
         }
+        self.find_numbered(state, user, key)
     }
 
     fn used_bytes(&self, user: u64) -> Bytes {
@@ -123,7 +125,7 @@ impl MachineView {
         user: u64,
         key: &IdempotencyKey,
     ) -> Result<Option<UsedKey>, ViewError> {
-        Layout(keys::idempotency(module)).find(|row| self.store().get(row), user, key)
+        Layout(keys::idempotency(module)).find(&self.overlay(), user, key)
     }
 
     /// Returns the place in the entry `lsn` of the command that had a key. Blocks.
@@ -184,7 +186,7 @@ impl<'a> KeptAnswers<'a> {
         clock: &Timekeeping,
     ) -> Result<Option<Failure>, ViewError> {
         let (user, now_us) = (self.context.caller.id, self.context.time_us);
-        if self.layout.find(|row| self.overlay.get(row), user, key)?.is_some() {
+        if self.layout.find(self.overlay, user, key)?.is_some() {
             return Ok(Some(Failure::of(errors::KEY_REUSED, "the Idempotency-Key is in use")));
         }
         // A key from before a reset of the clock may be dated in the future.
@@ -374,6 +376,23 @@ mod tests {
             assert_eq!(keys.send_with(1, late, floor, 0), "repeats", "{late}");
         }
         assert_eq!(keys.send_with(2, "c.7", Some(7), 0), "runs");
+    }
+
+    #[test]
+    fn a_key_that_came_without_a_floor_does_not_run_again_with_one() {
+        let mut keys = Keys::default();
+        assert_eq!([keys.send_with(1, "c.0", Some(0), 0), keys.send(1, "c.1", 0)], ["runs"; 2]);
+        assert_eq!(keys.send_with(1, "c.1", Some(1), 0), "repeats");
+    }
+
+    #[test]
+    fn a_floor_that_leaps_releases_as_much_as_one_that_steps() {
+        for floor in [2, 1000, u64::MAX] {
+            let mut keys = Keys::default();
+            assert_eq!(["c.0", "c.1"].map(|key| keys.send_with(1, key, Some(0), 0)), ["runs"; 2]);
+            assert_eq!(keys.send_with(1, &format!("c.{floor}"), Some(floor), 0), "runs");
+            assert_eq!(keys.rows(), 5, "an answer, the client, its two records, and the sum");
+        }
     }
 
     #[test]

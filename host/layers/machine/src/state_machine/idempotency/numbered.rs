@@ -16,7 +16,7 @@ use super::{
 };
 use crate::state_machine::{keys, rows};
 use crate::types::{IdempotencyKey, Lsn, Range, View, ViewError};
-use crate::wasm::EntryContext;
+use crate::wasm::{EntryContext, Overlay};
 
 /// The age at which a command dates the records of its client anew, in microseconds. To do that
 /// with each command would take four more writes. So a client may be this much younger than its
@@ -27,6 +27,9 @@ const DATING_INTERVAL_US: u64 = 60 * 1_000_000;
 const RELEASED_STEP: (usize, usize) = (4096, 4 << 20);
 /// The same for one step in the removal of an idle client.
 const IDLE_STEP: (usize, usize) = (16, 1 << 20);
+/// Maximum number of released answers that are looked up one by one. These rows are cached, while a
+/// scan searches each file of the database.
+const LOOKED_UP_MAX: u64 = 16;
 /// A client gives up old answers once its user has less than the room divided by this number left.
 /// The margin keeps one client with a stuck floor from locking out the user's other clients.
 const MARGIN_DIVISOR: u64 = 16;
@@ -72,23 +75,39 @@ impl Layout {
         [&self.numbered_answers(user, client)[..], &number.to_be_bytes()].concat().into()
     }
 
+    /// Returns false if no key of the same client has come without a floor.
+    ///
+    /// A lookup of each new key would reach the database. This range is the same for all keys of a
+    /// client, and the state remembers that a range is empty.
+    pub(super) fn may_have_plain_answer(
+        &self,
+        state: &Overlay,
+        user: u64,
+        key: &IdempotencyKey,
+    ) -> Result<bool, ViewError> {
+        let Some((client, _)) = key.floor.and(key.client_and_number()) else { return Ok(true) };
+        let low = self.answer(user, &format!("{client}."));
+        let range = Range { low: &low, high: &keys::end(&low), reverse: false };
+        Ok(!state.scan(range, 1, usize::MAX)?.pairs.is_empty())
+    }
+
     /// Looks a key up among the numbered ones, whether or not its request has a floor. A repetition
     /// that lacks the header must not run again.
     pub(super) fn find_numbered(
         &self,
-        get: impl Fn(&[u8]) -> Result<Option<Bytes>, ViewError>,
+        state: &Overlay,
         user: u64,
         key: &IdempotencyKey,
     ) -> Result<Option<UsedKey>, ViewError> {
         let Some((client, number)) = key.client_and_number() else { return Ok(None) };
         let row = self.client(user, client);
-        let Some(value) = get(&row)? else { return Ok(None) };
+        let Some(value) = state.get(&row)? else { return Ok(None) };
         if number < rows::unpack::<Client>(&row, &value)?.floor {
             return Ok(Some(UsedKey::Released));
         }
 
         let row = self.numbered_answer(user, client, number);
-        let Some(value) = get(&row)? else { return Ok(None) };
+        let Some(value) = state.get(&row)? else { return Ok(None) };
         Ok(Some(UsedKey::Answered(rows::unpack::<NumberedAnswer>(&row, &value)?.answer)))
     }
 
@@ -128,7 +147,12 @@ impl KeptAnswers<'_> {
         };
 
         client.floor = client.floor.max(floor);
-        if client.kept_from < client.floor {
+        if client.floor <= client.kept_from.saturating_add(LOOKED_UP_MAX) {
+            for number in client.kept_from..client.floor {
+                self.drop_answer(self.layout.numbered_answer(user, name, number))?;
+            }
+            client.kept_from = client.kept_from.max(client.floor);
+        } else {
             let [low, high] = [client.kept_from, client.floor]
                 .map(|number| self.layout.numbered_answer(user, name, number));
             let next = self.drop_answers(user, [&low, &high], RELEASED_STEP)?;
@@ -164,8 +188,7 @@ impl KeptAnswers<'_> {
             }
 
             kept_from = number_in(&row);
-            self.give_back(user, ROWS_BYTES + value.len() as u64)?;
-            self.overlay.delete(row);
+            self.drop_answer(row)?;
         }
         Ok(kept_from)
     }
@@ -256,6 +279,13 @@ impl KeptAnswers<'_> {
         for row in self.layout.records_in(CLIENT_RECORDS, record) {
             self.overlay.delete(row);
         }
+    }
+
+    /// Drops an answer of the caller, if the row exists.
+    fn drop_answer(&mut self, row: Bytes) -> Result<(), ViewError> {
+        let Some(value) = self.overlay.get(&row)? else { return Ok(()) };
+        self.overlay.delete(row);
+        self.give_back(self.context.caller.id, ROWS_BYTES + value.len() as u64)
     }
 
     /// Drops the first answers in a range of one client. Returns the number from which answers may
