@@ -54,6 +54,8 @@ pub struct EntryRun {
     /// The fuel for all further calls together.
     fuel_left: u64,
     answered_bytes: usize,
+    /// True if the last call was rejected for a limit that all calls of the entry share.
+    lacked_room: bool,
     tracer: Option<Tracer>,
     /// The reason for the last rejection.
     trap: Option<String>,
@@ -73,6 +75,7 @@ impl EntryRun {
             written_bytes: 0,
             fuel_left: u64::MAX,
             answered_bytes: 0,
+            lacked_room: false,
             tracer: None,
             trap: None,
             is_trial: false,
@@ -104,6 +107,17 @@ impl EntryRun {
     /// Returns whether the next call gets less fuel than its own limit.
     pub(crate) fn is_short_of_fuel(&self) -> bool {
         self.fuel_left < self.limits.fuel
+    }
+
+    /// Returns whether the last call was rejected because earlier calls had filled the entry. The
+    /// limits of one call are lower, so no call fills an entry alone.
+    pub(crate) fn lacked_room(&self) -> bool {
+        self.lacked_room
+    }
+
+    /// Returns the size of the replies and events so far, in bytes.
+    pub(crate) fn answered_bytes(&self) -> usize {
+        self.answered_bytes
     }
 
     /// Counts further bytes that are held until the entry is done.
@@ -304,6 +318,7 @@ impl EntryRun {
         let module = Arc::clone(&self.module);
         let exports = &module.compiled()?.apply.exports;
         let granted = self.limits.fuel.min(self.fuel_left);
+        self.lacked_room = false;
         self.tracer.iter().for_each(|tracer| tracer.begin(at.export, granted));
         let mut live = match self.live.take().map_or_else(|| self.start(), Ok) {
             Ok(live) => live,
@@ -325,6 +340,8 @@ impl EntryRun {
                 let written = self.written_bytes + overlay.written_bytes();
                 let answered = check(&result).and_then(|bytes| {
                     let answered = self.answered_bytes + event_bytes + bytes;
+                    self.lacked_room =
+                        written > ENTRY_WRITTEN_BYTES_MAX || answered > ENTRY_ANSWERED_BYTES_MAX;
                     if written > ENTRY_WRITTEN_BYTES_MAX {
                         Err(ImportError::Limit("the writes of an entry"))
                     } else if answered > ENTRY_ANSWERED_BYTES_MAX {

@@ -12,6 +12,8 @@ use crate::wasm::{Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_M
 const RESULTS_BYTES_MAX: usize = REPLY_BYTES_MAX;
 /// The same for the fuel that the calls have used: about 50 ms, for which all other commands wait.
 const BATCH_FUEL_MAX: u64 = 100_000_000;
+/// The same for results and events together. So a batch that has an entry to itself always fits.
+const BATCH_ANSWERED_BYTES_MAX: usize = 16 << 20;
 
 /// Gives each call in an entry an index of its own.
 ///
@@ -42,11 +44,11 @@ impl CallIndexes {
     }
 }
 
-/// Returns the outcome of a call that has run out of fuel only because earlier calls of its module
-/// have used up the fuel of the entry. Digests cover these words.
+/// Returns the outcome of a call that has failed only because earlier calls of its module have used
+/// up the fuel or the room of the entry. Digests cover these words.
 pub(super) fn entry_is_full() -> Outcome {
-    let message =
-        "the module has used up its fuel for one log entry; nothing was changed. Try again";
+    let message = "earlier commands have used up the module's fuel or room in one log entry; \
+                   nothing was changed. Try again";
     Outcome::Refused(Failure::of(errors::BUSY, message))
 }
 
@@ -81,7 +83,7 @@ impl CallRunner<'_> {
 
         // The same call may fit into the next entry, so its client must not be told to give up.
         let has_run_out = outcome == Outcome::Rejected(Rejection::OutOfFuel);
-        if is_short && has_run_out && self.level >= Level::NINTH {
+        if ((is_short && has_run_out) || self.run.lacked_room()) && self.level >= Level::NINTH {
             return Ok((entry_is_full(), effects));
         }
         Ok((outcome, effects))
@@ -96,16 +98,18 @@ impl CallRunner<'_> {
         let (mut outcomes, mut effects) =
             (Vec::with_capacity(batch.calls.len()), Effects::default());
         let (mut results_bytes, fuel_before) = (0, self.run.fuel_left());
+        let answered_before = self.run.answered_bytes();
 
         // A fault leaves this savepoint open, but it also drops the whole overlay.
         self.overlay.savepoint();
         for (position, call) in (0u32..).zip(&batch.calls) {
             let is_full = results_bytes >= RESULTS_BYTES_MAX
                 || fuel_before - self.run.fuel_left() >= BATCH_FUEL_MAX
-                || self.run.has_answered_enough();
+                || self.run.answered_bytes() - answered_before >= BATCH_ANSWERED_BYTES_MAX;
             let outcome = match call {
                 BatchedCall::Refused(failure) => Outcome::Refused(failure.clone()),
                 BatchedCall::Command(_) if is_full => batch_is_full(),
+                BatchedCall::Command(_) if self.run.has_answered_enough() => entry_is_full(),
                 BatchedCall::Command(payload) => {
                     let (outcome, own) = self.call(context_of_call(context, position), payload)?;
                     effects.events.extend(own.events);

@@ -44,6 +44,10 @@ fn each(results: BatchResults) -> Vec<Outcome> {
     outcomes
 }
 
+fn is(code: errors::ErrorCode, outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Refused(failure) if code.is(failure))
+}
+
 fn replied(outcome: &Outcome) -> Vec<u8> {
     let Outcome::Applied(reply) = outcome else { panic!("{outcome:?}") };
     let Body::Bytes(bytes) = Reply::unpack(reply).unwrap().body else { panic!("{outcome:?}") };
@@ -99,14 +103,26 @@ fn a_batch_ends_with_its_fuel_and_a_call_that_finds_its_entry_full_may_try_again
     let cheap = AnyAction::Plain(module(&first_b(), "pa1"));
     let ended = run(&mut cluster, std::iter::repeat_n(costly, 10).chain([cheap]));
 
-    let is = |code: errors::ErrorCode, outcome: &Outcome| -> bool {
-        matches!(outcome, Outcome::Refused(failure) if code.is(failure))
-    };
     let outcomes = each(BatchResults::of_outcome(&ended[9]).unwrap());
     assert_eq!(outcomes[9], Outcome::Rejected(Rejection::OutOfFuel));
     assert!(is(errors::TOO_LARGE, &outcomes[10]), "{outcomes:?}");
     assert!(is(errors::BUSY, &ended[10]), "{:?}", ended[10]);
     assert_eq!(cluster.value_of_b("a"), None);
+}
+
+#[test]
+fn a_call_that_finds_no_room_for_its_events_may_try_again_unless_its_own_batch_took_the_room() {
+    let mut cluster = cluster();
+    let large = format!("e{}", "x".repeat(1_000_000));
+    let full = AnyAction::Batch(batch(false, &[large.as_str(); 18]));
+    let alone = AnyAction::Plain(module(&first_b(), large.as_str()));
+    let ended = run(&mut cluster, std::iter::repeat_n(full, 4).chain([alone]));
+
+    // Three batches have emitted 17 events each, and the entry has room for 67.
+    let [first, last] = [0, 3].map(|at| each(BatchResults::of_outcome(&ended[at]).unwrap()));
+    assert!(matches!(first[16], Outcome::Applied(_)) && is(errors::TOO_LARGE, &first[17]));
+    assert!(matches!(last[15], Outcome::Applied(_)) && is(errors::BUSY, &last[16]));
+    assert!(is(errors::BUSY, &ended[4]), "{:?}", ended[4]);
 }
 
 #[test]
