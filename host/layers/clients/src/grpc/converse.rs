@@ -184,7 +184,7 @@ impl<R: StreamedRequest> Conversation<R> {
             let sent = tokio::select! {
                 biased;
                 Some(answer) = running.next() => {
-                    self.put(answer);
+                    self.put_within_memory(answer)?;
                     continue;
                 }
                 sent = next(&mut self.requests, &self.memory, &self.unread) => sent,
@@ -222,7 +222,7 @@ impl<R: StreamedRequest> Conversation<R> {
             }
         };
         while let Some(answer) = running.next().await {
-            self.put(answer);
+            self.put_within_memory(answer)?;
         }
         end
     }
@@ -237,6 +237,27 @@ impl<R: StreamedRequest> Conversation<R> {
             self.client = Arc::new(CheckedClient { peer: peer.clone(), login });
         }
         Ok(Arc::clone(&self.client))
+    }
+
+    /// Queues an answer, unless the unread answers keep other clients from their memory.
+    ///
+    /// The size of an answer is not known when its request is read, so many short requests can
+    /// bring far more than [`STREAM_BYTES_MAX`].
+    ///
+    /// # Errors
+    /// 1037, which ends the stream. All unread answers are dropped.
+    fn put_within_memory(&self, answer: Queued<R>) -> Result<(), Status> {
+        let has_backlog =
+            self.memory.used() > STREAM_BYTES_MAX && !self.unread.answers.lock().is_empty();
+        if has_backlog && self.memory.check().is_err() {
+            self.unread.clear();
+            let reason = "the unread answers of this stream have used up the memory for clients. \
+                          Requests without an answer may have run. Send fewer at once, and read \
+                          answers while you send";
+            return Err(status(&Failure::of(errors::OUT_OF_MEMORY, reason)));
+        }
+        self.put(answer);
+        Ok(())
     }
 
     /// Queues an answer.

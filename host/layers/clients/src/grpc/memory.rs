@@ -23,6 +23,8 @@ const STREAMS: [&str; 2] = ["/Converse", "/CallStream"];
 /// The memory of a stream, in bytes, that is not charged to all clients. So small requests still
 /// work while other clients use up the memory.
 pub const STREAM_BYTES_FREE: usize = 64 << 10;
+/// The same for the request of a single call, such as an operator's `KILL`.
+const REQUEST_BYTES_FREE: usize = 4 << 10;
 
 /// The body of a request. All of its data that has arrived is charged until the server has read the
 /// whole request, or releases it as [`Undecoded`].
@@ -84,7 +86,7 @@ pub fn count_request(mut request: Request<Body>, memory: &Arc<Memory>) -> Reques
         request.extensions_mut().insert(Undecoded(Arc::clone(&undecoded)));
         Held::none(&undecoded)
     } else {
-        Held::none(memory)
+        Held::none(&memory.part("data that a request can have", usize::MAX, REQUEST_BYTES_FREE))
     };
     request.map(|body| Body::new(Counted { body, held }))
 }

@@ -227,6 +227,10 @@ impl Backend for Fake {
             match statement {
                 Statement::Module(Request::Text(text)) => match text.as_str() {
                     "HANG" => std::future::pending().await,
+                    "LATE MEBIBYTE" => {
+                        tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+                        self.answer(Reply::bytes(vec![7; 1 << 20]))
+                    }
                     text => self.statement(text),
                 },
                 Statement::Module(Request::Bytes(bytes)) => self.answer(Reply::bytes(bytes)),

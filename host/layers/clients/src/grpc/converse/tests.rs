@@ -185,6 +185,36 @@ async fn a_client_that_reads_no_answers_is_held_back() {
 }
 
 #[tokio::test]
+async fn a_stream_whose_unread_answers_use_up_the_memory_ends_and_frees_it() {
+    let server = Server::open().await;
+    let memory = Arc::clone(&server.sessions.settings().memory);
+    let mut client = server.stream("root:").await.unwrap();
+    memory.set_available(STREAM_BYTES_MAX);
+    for id in 0..30 {
+        client.statement(id, "LATE MEBIBYTE").await;
+    }
+    server.until("the stream finds the memory used up", |_| memory.take_shortage()).await;
+
+    let end = loop {
+        if let Err(end) = client.answer().await {
+            break end;
+        }
+    };
+    assert_eq!(end.metadata().get("mysql-errno").unwrap(), "1037");
+    server.until("the memory is free", |_| memory.used() < STREAM_BYTES_MAX).await;
+}
+
+#[tokio::test]
+async fn a_short_call_works_while_other_clients_have_all_memory() {
+    let server = Server::open().await;
+    let _others = Held::existing(&server.sessions.settings().memory, usize::MAX / 2);
+    let mut client = ClientClient::connect(server.endpoint.clone()).await.unwrap();
+    let request = Some(execute_request::Request::Statement("WRITE".to_owned()));
+    client.execute(ExecuteRequest { request, ..ExecuteRequest::default() }).await.unwrap();
+    assert_eq!(server.fake.contexts.lock().len(), 1);
+}
+
+#[tokio::test]
 async fn a_stream_that_breaks_cancels_its_requests() {
     let server = Server::open().await;
     let client = server.stream("root:").await.unwrap();
