@@ -115,7 +115,7 @@ fn a_call_that_finds_no_room_for_its_events_may_try_again_unless_its_own_batch_t
     let mut cluster = cluster();
     let large = format!("e{}", "x".repeat(1_000_000));
     let full = AnyAction::Batch(batch(false, &[large.as_str(); 18]));
-    let alone = AnyAction::Plain(module(&first_b(), large.as_str()));
+    let alone = AnyAction::Plain(module(&first_b(), large.clone()));
     let ended = run(&mut cluster, std::iter::repeat_n(full, 4).chain([alone]));
 
     // Three batches have emitted 17 events each, and the entry has room for 67.
