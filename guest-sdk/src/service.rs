@@ -1,12 +1,15 @@
-//! The parts of a module that the attribute `service` makes. The code of the macros calls them.
+//! The core of a service. The code of the macros calls it, and so does the runtime for TypeScript.
 
 mod access_log;
+mod bytes;
 mod calls;
 mod complete;
 mod conversion;
 mod data;
 mod declared;
+mod functions;
 mod json;
+mod keyed;
 mod live;
 mod lookup;
 mod number;
@@ -18,18 +21,21 @@ mod statement;
 mod stored;
 mod uuids;
 
-pub use calls::{
-    Argument, Call, Form, Invocation, Returned, Run, Service, declare_removal, http_failure,
-};
+pub use bytes::{ByteTable, KeyBytes, ValueBytes};
+pub use calls::{Answered, AnyCall, Dispatcher, Form, Invocation, declare_removal, http_failure};
 pub use complete::CompleteStore;
 pub use conversion::Conversion;
-pub use data::{Data, Types, field};
+pub use data::{Data, Types, VALUE, field};
 pub use declared::{Constant, Declarations, Declared, IndexFunction, NoTable, TableNames};
-pub use json::{Json, Members, Mismatch, Object, choice};
-pub use live::LiveTopic;
-pub use lookup::{IndexPart, KeyColumn, KeyColumns, KeyPart, position_of};
+pub use functions::{Argument, Call, Returned, Run, Service};
+pub use json::{Json, Members, Mismatch, Object, choice, json_of_literal, read_list};
+pub use keyed::KeyedRelation;
+pub use live::{LiveTopic, emit_live};
+pub use lookup::{IndexPart, KeyColumn, KeyColumns, KeyPart};
 pub use queue::{JobHandler, JobQueue};
 pub use quorate_macros::source_fingerprints;
-pub use relation::{AnyRelation, KeyedRelation};
+pub use relation::{AnyRelation, EntryCells, IndexColumns, SelectedTable};
 pub use sources::Sources;
 pub use stored::StoredFields;
+
+pub use crate::access::{DescribedEntry, EntryTypes, RowAccess};

@@ -218,6 +218,18 @@ pub(crate) fn within<'s, P: Key>(
     tag: u8,
     bounds: &impl RangeBounds<P>,
 ) -> Range<'s> {
+    let (low, high) = stored_ends(tag, bounds);
+    between(store, &low, &high)
+}
+
+/// Works as [`range`], but reads nothing if the range is empty.
+pub(crate) fn between<'s>(store: &'s dyn ReadStore, low: &[u8], high: &[u8]) -> Range<'s> {
+    Range { next: (low < high).then(|| low.to_vec()), ..range(store, low, high) }
+}
+
+/// Returns the first stored key and the end for bounds on the first parts of the keys of `tag`.
+#[doc(hidden)]
+pub fn stored_ends<P: Key>(tag: u8, bounds: &impl RangeBounds<P>) -> (Vec<u8>, Vec<u8>) {
     let stored = |parts: &P| {
         let mut bytes = vec![tag];
         parts.encode_key(&mut bytes);
@@ -233,7 +245,7 @@ pub(crate) fn within<'s, P: Key>(
         Bound::Excluded(parts) => stored(parts),
         Bound::Unbounded => prefix_end(&[tag]),
     };
-    Range { next: (low < high).then(|| low.clone()), ..range(store, &low, &high) }
+    (low, high)
 }
 
 /// Returns the pairs whose key begins with `prefix`, lowest key first, fetched page by page.

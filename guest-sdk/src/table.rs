@@ -160,6 +160,17 @@ impl<K: Key, V: Codec> Table<K, V> {
         self.entries(store::range(store, prefix.max(&low), &store::prefix_end(prefix)))
     }
 
+    /// Returns the entries between two stored keys, as [`store::stored_ends`] returns them.
+    #[doc(hidden)]
+    pub fn scan_stored<'s>(
+        &self,
+        store: &'s dyn ReadStore,
+        low: &[u8],
+        high: &[u8],
+    ) -> Entries<'s, K, V> {
+        self.entries(store::between(store, low, high))
+    }
+
     /// Returns one page of all entries, for `scan`, `check` and `migrate`. `cursor` is the `next`
     /// of the previous page.
     pub fn page(

@@ -104,9 +104,7 @@ fn of_choice(variants: &[Variant]) -> (TokenStream, TokenStream) {
         }
     };
     let column = quote! {
-        const COLUMN: __service::KeyColumn = __service::KeyColumn::of_choice(|value| {
-            __service::position_of(value, &[#(#names),*])
-        });
+        const COLUMN: __service::KeyColumn = __service::KeyColumn::of_choice(&[#(#names),*]);
 
         fn cell(&self) -> __sdk::Value {
             __sdk::Value::from(match self { #(Self::#idents {} => #names),* })

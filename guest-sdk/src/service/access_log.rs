@@ -18,8 +18,8 @@ struct Use {
 
 impl Use {
     /// Equal functions at two addresses only make the report longer.
-    fn identity(&self) -> (u8, AccessKind, Option<(usize, bool)>) {
-        (self.tag, self.kind, self.access.map(|it| (it.types as usize, it.keeps_indexes)))
+    fn identity(&self) -> (u8, AccessKind, Option<([usize; 2], bool)>) {
+        (self.tag, self.kind, self.access.map(|it| (it.types.addresses(), it.keeps_indexes)))
     }
 }
 
@@ -79,7 +79,7 @@ impl AccessLog {
         let described = |Use { tag, kind, access }| {
             let types = access.map(|access| {
                 let mut nodes = Nodes::default();
-                let (key, row) = (access.types)(&mut nodes);
+                let (key, row) = access.types.nodes(&[], &mut nodes);
                 sources.identify(&mut nodes.all);
                 RowTypes { nodes: nodes.all, key, row }
             });

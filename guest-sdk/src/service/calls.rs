@@ -1,12 +1,12 @@
 //! Turns requests into calls of a service's functions, and their results into answers.
 
-use quorate_wire::api::{self, Field, Shape, failure_json};
+use quorate_wire::api::{self, Field, failure_json};
 use quorate_wire::{
     Api, Codec, Constraint, DecodeError, Description, Failure, HttpAnswer, HttpRequest, Reader,
     RelationName, Reply, StatementKind, Writer, codec, errors, versioned,
 };
 
-use super::data::{Data, Types, field};
+use super::data::Types;
 use super::json::{Json, Members, Mismatch, parse, shown};
 use super::relation::AnyRelation;
 use super::{StoredFields, statement};
@@ -14,45 +14,50 @@ use crate::machine::{CheckPage, Context, Evaluation, RelationPage, Request, unde
 use crate::space::{self, SpaceEffect};
 use crate::store::{ReadStore, WriteStore};
 
-/// The declarations of a `mod` with the attribute `service`.
-pub struct Service {
+/// A service in any language, as far as clients see it.
+pub struct Dispatcher<C: 'static> {
     pub doc: &'static str,
     /// The calls, ordered by name.
-    pub calls: &'static [Call],
+    pub calls: &'static [C],
     pub topics: fn(&mut Types) -> Vec<Field>,
     pub relations: fn() -> Vec<Box<dyn AnyRelation>>,
 }
 
-/// A function with the attribute `command` or `query`.
-pub struct Call {
-    pub name: &'static str,
-    pub doc: &'static str,
-    pub arguments: &'static [Argument],
-    pub result: fn(&mut Types) -> Shape,
-    pub run: Run,
-}
+pub type Answered = Result<Reply, Failure>;
 
-pub struct Argument {
-    pub name: &'static str,
-    pub shape: fn(&mut Types) -> Shape,
-    pub json_of_literal: fn(Json) -> Json,
-}
+/// A command or a query in any language.
+pub trait AnyCall {
+    fn name(&self) -> &str;
 
-type Answered = Result<Reply, Failure>;
+    fn is_command(&self) -> bool;
 
-pub enum Run {
-    Query(fn(&Context, &dyn ReadStore, &mut Members, Form) -> Answered),
-    Command {
-        /// Checks the arguments, and encodes them for the log.
-        encode: fn(&mut Members, &mut Writer) -> Result<(), Mismatch>,
-        /// Decodes the arguments, and calls the function.
-        apply: fn(
-            &Context,
-            &mut dyn WriteStore,
-            &StoredFields<'_>,
-            Form,
-        ) -> Result<Answered, DecodeError>,
-    },
+    fn argument_names(&self) -> Vec<&str>;
+
+    fn describe(&self, types: &mut Types) -> api::Call;
+
+    /// Returns the JSON for which a literal of SQL stands in the argument with this position.
+    fn json_of_literal(&self, position: usize, literal: Json) -> Json;
+
+    /// Answers a query.
+    fn query(
+        &self,
+        context: &Context,
+        store: &dyn ReadStore,
+        arguments: &mut Members,
+        form: Form,
+    ) -> Answered;
+
+    /// Checks the arguments of a command, and encodes them for the log.
+    fn encode(&self, arguments: &mut Members, out: &mut Writer) -> Result<(), Mismatch>;
+
+    /// Decodes the arguments of a command, and runs it.
+    fn apply(
+        &self,
+        context: &Context,
+        store: &mut dyn WriteStore,
+        arguments: &StoredFields<'_>,
+        form: Form,
+    ) -> Result<Answered, DecodeError>;
 }
 
 /// The form in which the client wants its answer.
@@ -84,40 +89,6 @@ pub fn declare_removal(store: &dyn ReadStore, evaluation: &Evaluation<Invocation
     }
 }
 
-/// The return type of a command or query.
-#[diagnostic::on_unimplemented(
-    message = "a command or query cannot return `{Self}`",
-    note = "return a type that implements `Data`, or `Result<T, Failure>` with such a type"
-)]
-pub trait Returned {
-    fn shape(types: &mut Types) -> Shape;
-
-    fn reply(self, form: Form) -> Answered;
-}
-
-impl<T: Data> Returned for T {
-    fn shape(types: &mut Types) -> Shape {
-        T::shape(types)
-    }
-
-    fn reply(self, form: Form) -> Answered {
-        Ok(match form {
-            Form::Json => Reply::http(HttpAnswer::json(200, self.to_json())),
-            Form::Rows => self.rows(),
-        })
-    }
-}
-
-impl<T: Data> Returned for Result<T, Failure> {
-    fn shape(types: &mut Types) -> Shape {
-        T::shape(types)
-    }
-
-    fn reply(self, form: Form) -> Answered {
-        self?.reply(form)
-    }
-}
-
 /// Returns the answer to an HTTP request that has failed.
 pub fn http_failure(failure: &Failure) -> HttpAnswer {
     let status = match crate::http::status(failure) {
@@ -128,7 +99,7 @@ pub fn http_failure(failure: &Failure) -> HttpAnswer {
     if status == 503 { answer.with_header("retry-after", "1") } else { answer }
 }
 
-impl Service {
+impl<C: AnyCall> Dispatcher<C> {
     /// Adds the statements and relations.
     pub fn describe(&self, mut description: Description) -> Description {
         let statement =
@@ -143,16 +114,7 @@ impl Service {
     pub fn api(&self) -> Api {
         let (mut api, mut types) = (Api::default().with_idempotency_keys(), Types::default());
         api.doc = self.doc.to_owned();
-        for call in self.calls {
-            let argument = |it: &Argument| field(it.name, "", (it.shape)(&mut types));
-            api.calls.push(api::Call {
-                name: call.name.to_owned(),
-                doc: call.doc.to_owned(),
-                is_command: matches!(call.run, Run::Command { .. }),
-                arguments: call.arguments.iter().map(argument).collect(),
-                result: (call.result)(&mut types),
-            });
-        }
+        api.calls = self.calls.iter().map(|call| call.describe(&mut types)).collect();
         api.topics = (self.topics)(&mut types);
         api.tables = (self.relations)().iter().map(|it| it.layout(&mut types)).collect();
         api.types = types.named;
@@ -174,7 +136,7 @@ impl Service {
                 let name = request.path.strip_prefix('/').unwrap_or_default();
                 let call = self.find(name, |own, other| own == other)?;
                 if request.method != "POST" {
-                    return Ok(Evaluation::Reply(Reply::http(wrong_method(call))));
+                    return Ok(Evaluation::Reply(Reply::http(wrong_method(call.name()))));
                 }
                 (call, body(request)?, Form::Json)
             }
@@ -183,16 +145,14 @@ impl Service {
                 return Err(Failure::of(errors::UNSUPPORTED, message));
             }
         };
-        members.allow_only(&call.arguments.iter().map(|it| it.name).collect::<Vec<_>>())?;
-        match call.run {
-            Run::Query(run) => run(context, store, &mut members, form).map(Evaluation::Reply),
-            Run::Command { encode, .. } => {
-                let mut out = Writer::new();
-                encode(&mut members, &mut out)?;
-                let (call, arguments) = (call.name.to_owned(), out.finish());
-                Ok(Evaluation::Command(Invocation { call, form, arguments }))
-            }
+        members.allow_only(&call.argument_names())?;
+        if !call.is_command() {
+            return call.query(context, store, &mut members, form).map(Evaluation::Reply);
         }
+        let mut out = Writer::new();
+        call.encode(&mut members, &mut out)?;
+        let (call, arguments) = (call.name().to_owned(), out.finish());
+        Ok(Evaluation::Command(Invocation { call, form, arguments }))
     }
 
     pub fn apply(
@@ -201,11 +161,12 @@ impl Service {
         store: &mut dyn WriteStore,
         Invocation { call, form, arguments }: Invocation,
     ) -> Answered {
-        let Run::Command { apply, .. } = self.find(&call, |own, other| own == other)?.run else {
+        let found = self.find(&call, |own, other| own == other)?;
+        if !found.is_command() {
             return Err(Failure::of(errors::NOT_FOUND, format!("'{call}' is no command")));
-        };
+        }
         let fields = StoredFields::read(&mut Reader::new(&arguments));
-        fields.and_then(|fields| apply(context, store, &fields, form)).map_err(undecodable)?
+        fields.and_then(|fields| found.apply(context, store, &fields, form)).map_err(undecodable)?
     }
 
     pub fn scan(
@@ -244,17 +205,17 @@ impl Service {
         Ok(CheckPage { findings: page.findings, next: next.map(|next| next.pack()) })
     }
 
-    pub(super) fn find(&self, name: &str, same: fn(&str, &str) -> bool) -> Result<&Call, Failure> {
-        self.calls.iter().find(|call| same(call.name, name)).ok_or_else(|| {
-            let names: Vec<_> = self.calls.iter().map(|call| call.name).collect();
+    pub(super) fn find(&self, name: &str, same: fn(&str, &str) -> bool) -> Result<&C, Failure> {
+        self.calls.iter().find(|call| same(call.name(), name)).ok_or_else(|| {
+            let names: Vec<_> = self.calls.iter().map(AnyCall::name).collect();
             let (name, names) = (shown(name), names.join(", "));
             Failure::of(errors::NOT_FOUND, format!("there is no call '{name}'; there are: {names}"))
         })
     }
 }
 
-fn wrong_method(call: &Call) -> HttpAnswer {
-    let message = format!("call '{}' with POST, and with its arguments as JSON", call.name);
+fn wrong_method(call: &str) -> HttpAnswer {
+    let message = format!("call '{call}' with POST, and with its arguments as JSON");
     let failure = Failure::of(errors::INVALID_REQUEST, message);
     HttpAnswer::json(405, failure_json(&failure)).with_header("allow", "POST")
 }

@@ -1,12 +1,12 @@
 //! Rewrites each row of a table with a function that has the attribute `convert`: in its place, or
 //! into the [copy](quorate_wire::migration).
 
-use quorate_wire::layout::{ConversionLayout, NodeId, Nodes};
+use quorate_wire::layout::{ConversionLayout, Nodes};
 use quorate_wire::migration::{COPY, CopyStep};
 use quorate_wire::{Codec, Failure, errors};
 
 use super::declared::Stepped;
-use crate::access;
+use crate::access::EntryTypes;
 use crate::index::IndexedTable;
 use crate::key::Key;
 use crate::store::{WriteStore, prefix_end};
@@ -33,7 +33,7 @@ pub struct Conversion {
     pub(super) from_schema: u32,
     pub(super) tag: u8,
     changes_keys: bool,
-    old_types: fn(&mut Nodes) -> (NodeId, NodeId),
+    old_types: EntryTypes,
     convert: Convert,
 }
 
@@ -65,12 +65,18 @@ impl Conversion {
                 value: row.pack(),
             }
         });
-        let old_types = access::types::<OldKey, Old>;
+        let old_types = EntryTypes::of::<OldKey, Old>();
         Self { from_schema, tag, changes_keys: true, old_types, convert }
     }
 
+    /// Names the old types of a conversion that sees only bytes.
+    #[must_use]
+    pub fn described(self, old_types: EntryTypes, changes_keys: bool) -> Self {
+        Self { old_types, changes_keys, ..self }
+    }
+
     pub(super) fn layout(&self, nodes: &mut Nodes) -> ConversionLayout {
-        let (key, row) = (self.old_types)(nodes);
+        let (key, row) = self.old_types.nodes(&[], nodes);
         ConversionLayout { tag: self.tag, from_schema: self.from_schema, key, row }
     }
 

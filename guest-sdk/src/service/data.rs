@@ -7,10 +7,10 @@ use quorate_wire::api::{EXACT_MAX, Field, NamedType, Shape, TypeKind, write_json
 use quorate_wire::{Column, ColumnType, Reply, Value};
 use uuid::Uuid;
 
-use super::json::{Json, Members, Mismatch, Object, parse};
+use super::json::{Json, Members, Mismatch, Object, json_of_literal, read_list};
 
 /// The name of the column of a value that is no struct.
-pub(super) const VALUE: &str = "value";
+pub const VALUE: &str = "value";
 
 /// A type that clients see: an argument, a result, a live event or a row. `#[derive(Data)]`
 /// implements it for structs and enums.
@@ -73,12 +73,7 @@ pub trait Data: Sized {
     /// Returns the JSON for which a literal of SQL stands.
     #[doc(hidden)]
     fn json_of_literal(literal: Json) -> Json {
-        match &literal {
-            Json::String(text) if Self::COLUMN != ColumnType::Text => {
-                parse(text.as_bytes()).unwrap_or(literal)
-            }
-            _ => literal,
-        }
+        json_of_literal(Self::COLUMN, literal)
     }
 
     /// Returns the value as one column.
@@ -124,7 +119,17 @@ impl Types {
         doc: &str,
         kind: fn(&mut Self) -> TypeKind,
     ) -> Shape {
-        let path = type_name::<T>();
+        self.define_at(name, type_name::<T>(), doc, kind)
+    }
+
+    /// Works as [`define`](Self::define). `path` tells the type from others with its name.
+    pub fn define_at(
+        &mut self,
+        name: &'static str,
+        path: &'static str,
+        doc: &str,
+        kind: impl FnOnce(&mut Self) -> TypeKind,
+    ) -> Shape {
         if let Some(other) = self.paths.insert(name, path) {
             assert!(other == path, "clients cannot tell {other} from {path}; rename one of them");
         } else {
@@ -352,9 +357,7 @@ impl<T: Data> Data for Vec<T> {
     }
 
     fn read_json(json: Json) -> Result<Self, Mismatch> {
-        let Json::Array(items) = json else { return Err(Mismatch::expected("a list", &json)) };
-        let read = |(index, item)| T::read_json(item).map_err(|wrong| wrong.in_item(index));
-        items.into_iter().enumerate().map(read).collect()
+        read_list(json, T::read_json)
     }
 
     fn rows(&self) -> Reply {
@@ -372,10 +375,6 @@ impl<T: Data> Data for BTreeMap<String, T> {
     }
 
     fn read_json(json: Json) -> Result<Self, Mismatch> {
-        let read = |(name, value): (String, Json)| match T::read_json(value) {
-            Ok(value) => Ok((name, value)),
-            Err(wrong) => Err(wrong.in_member(&name)),
-        };
-        Members::of(json)?.0.into_iter().map(read).collect()
+        Members::of(json)?.into_map(T::read_json)
     }
 }

@@ -4,15 +4,17 @@
 use std::cell::RefCell;
 
 use quorate_wire::layout::{
-    Fingerprint, IndexLayout, IndexStep, Layout, LayoutExtension, Node, NodeId, Nodes, QUEUED_JOBS,
+    Fingerprint, IndexLayout, IndexStep, Layout, LayoutExtension, Node, Nodes, QUEUED_JOBS,
     TableLayout,
 };
 use quorate_wire::migration::{ACCESS_REPORT, CopyStep, FunctionCursor, SchemaWay};
 use quorate_wire::{Codec, Failure, errors};
 
+use super::bytes::ByteTable;
 use super::conversion::Conversion;
 use super::queue::JobHandler;
 use super::sources::Sources;
+use crate::access::{EntryTypes, named_parts};
 use crate::index::IndexedTable;
 use crate::key::Key;
 use crate::machine::{Context, undecodable};
@@ -63,7 +65,22 @@ pub struct TableNames {
 /// A table of any types.
 pub struct Declared {
     names: TableNames,
+    types: EntryTypes,
     pub(super) table: Box<dyn AnyRows>,
+}
+
+impl Declared {
+    pub fn described(names: TableNames, types: EntryTypes, table: ByteTable) -> Self {
+        Self { names, types, table: Box::new(table) }
+    }
+
+    fn layout(&self, of: &Declarations, nodes: &mut Nodes) -> TableLayout {
+        let TableNames { name, first_name, key } = self.names;
+        let indexes = self.table.index_layouts(of, nodes);
+        let (key, row) = self.types.nodes(key, nodes);
+        let (name, first_name) = (name.to_owned(), first_name.to_owned());
+        TableLayout { name, first_name, tag: self.table.tag(), key, row, indexes }
+    }
 }
 
 /// Any constant of the `mod`. Only the compiler knows whether its type is that of a table.
@@ -90,7 +107,7 @@ impl<K: Key + 'static, V: Codec + 'static> Constant<Table<K, V>> {
 
 impl<K: Key, V: Codec> Constant<IndexedTable<K, V>> {
     pub fn declared(self, names: TableNames) -> Option<Declared> {
-        Some(Declared { names, table: Box::new(self.0) })
+        Some(Declared { names, types: EntryTypes::of::<K, V>(), table: Box::new(self.0) })
     }
 
     pub fn rows(self) -> IndexedTable<K, V> {
@@ -106,21 +123,21 @@ pub(super) struct IndexPage {
 }
 
 pub(super) trait AnyRows {
-    fn layout(&self, of: &Declarations, names: TableNames, nodes: &mut Nodes) -> TableLayout;
+    fn tag(&self) -> u8;
+
+    fn index_layouts(&self, of: &Declarations, nodes: &mut Nodes) -> Vec<IndexLayout>;
 
     fn has_index(&self, tag: u8) -> bool;
 
     fn index_page(&self, store: &dyn ReadStore, step: &IndexStep) -> IndexPage;
 }
 
-/// Returns the node of a key whose parts have these names, or none.
-fn named_parts(parts: Vec<NodeId>, names: &[&str], nodes: &mut Nodes) -> NodeId {
-    let names = names.iter().copied().chain(std::iter::repeat(""));
-    nodes.add(Node::sequence(names.zip(parts)))
-}
-
 impl<K: Key, V: Codec> AnyRows for IndexedTable<K, V> {
-    fn layout(&self, of: &Declarations, names: TableNames, nodes: &mut Nodes) -> TableLayout {
+    fn tag(&self) -> u8 {
+        self.table.tag
+    }
+
+    fn index_layouts(&self, of: &Declarations, nodes: &mut Nodes) -> Vec<IndexLayout> {
         let functions = (of.indexes)();
         let indexes = self.indexes.iter().filter_map(|index| {
             let tag = index.index_tag()?;
@@ -132,14 +149,7 @@ impl<K: Key, V: Codec> AnyRows for IndexedTable<K, V> {
             };
             Some(IndexLayout { tag, columns: named_parts(parts, columns, nodes), source })
         });
-        TableLayout {
-            indexes: indexes.collect(),
-            name: names.name.to_owned(),
-            first_name: names.first_name.to_owned(),
-            tag: self.table.tag,
-            key: named_parts(K::stored_parts(nodes), names.key, nodes),
-            row: V::stored_as(nodes),
-        }
+        indexes.collect()
     }
 
     fn has_index(&self, tag: u8) -> bool {
@@ -158,14 +168,14 @@ impl Declarations {
     pub fn layout(&self) -> Layout {
         let mut nodes = Nodes::default();
         let mut tables: Vec<TableLayout> = Vec::new();
-        for Declared { names, table } in (self.tables)() {
-            let layout = table.layout(self, names, &mut nodes);
+        for declared in (self.tables)() {
+            let layout = declared.layout(self, &mut nodes);
             match tables.iter_mut().find(|other| other.tag == layout.tag) {
                 None => tables.push(layout),
                 // Only the functions know which of two constants reads which rows.
                 Some(other) => {
                     other.row =
-                        nodes.add(Node::Unknown(format!("{} or {}", other.name, names.name)));
+                        nodes.add(Node::Unknown(format!("{} or {}", other.name, layout.name)));
                     other.key = other.row;
                 }
             }

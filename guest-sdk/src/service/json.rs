@@ -1,7 +1,9 @@
 //! Reads and writes the objects of JSON, with errors that name the wrong member.
 
+use std::collections::BTreeMap;
+
 use quorate_wire::api::write_json_text;
-use quorate_wire::{Failure, errors};
+use quorate_wire::{ColumnType, Failure, errors};
 pub use serde_json::Value as Json;
 
 use super::Data;
@@ -29,11 +31,13 @@ impl Mismatch {
         Self { path: String::new(), problem: format!("must be {what}, not {found}") }
     }
 
-    pub(super) fn in_member(self, name: &str) -> Self {
+    #[must_use]
+    pub fn in_member(self, name: &str) -> Self {
         Self { path: format!(".{}{}", shown(name), self.path), ..self }
     }
 
-    pub(super) fn in_item(self, index: usize) -> Self {
+    #[must_use]
+    pub fn in_item(self, index: usize) -> Self {
         Self { path: format!("[{index}]{}", self.path), ..self }
     }
 }
@@ -109,6 +113,26 @@ pub fn choice(json: &Json, names: &[&str]) -> Result<usize, Mismatch> {
     found.ok_or_else(|| Mismatch::expected(&format!("one of {}", names.join(", ")), json))
 }
 
+/// Reads the items of a list.
+pub fn read_list<T>(
+    json: Json,
+    read: impl Fn(Json) -> Result<T, Mismatch>,
+) -> Result<Vec<T>, Mismatch> {
+    let Json::Array(items) = json else { return Err(Mismatch::expected("a list", &json)) };
+    let item = |(index, item)| read(item).map_err(|wrong| wrong.in_item(index));
+    items.into_iter().enumerate().map(item).collect()
+}
+
+/// Returns the JSON for which a literal of SQL stands, in the place of a column of this type.
+pub fn json_of_literal(column: ColumnType, literal: Json) -> Json {
+    match &literal {
+        Json::String(text) if column != ColumnType::Text => {
+            parse(text.as_bytes()).unwrap_or(literal)
+        }
+        _ => literal,
+    }
+}
+
 /// The members of an object that is being read.
 #[derive(Default)]
 pub struct Members(pub(super) serde_json::Map<String, Json>);
@@ -134,12 +158,34 @@ impl Members {
     }
 
     pub fn take<T: Data>(&mut self, name: &str) -> Result<T, Mismatch> {
+        self.take_with(name, T::read_json, T::absent)
+    }
+
+    /// Takes a member. `absent` returns the value of one that is left out, if it may be.
+    pub fn take_with<T>(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(Json) -> Result<T, Mismatch>,
+        absent: impl FnOnce() -> Option<T>,
+    ) -> Result<T, Mismatch> {
         let missing = || Mismatch { path: String::new(), problem: "is missing".to_owned() };
         let read = match self.0.remove(name) {
-            Some(json) => T::read_json(json),
-            None => T::absent().ok_or_else(missing),
+            Some(json) => read(json),
+            None => absent().ok_or_else(missing),
         };
         read.map_err(|mismatch| mismatch.in_member(name))
+    }
+
+    /// Reads all members as the entries of a map.
+    pub fn into_map<T>(
+        self,
+        read: impl Fn(Json) -> Result<T, Mismatch>,
+    ) -> Result<BTreeMap<String, T>, Mismatch> {
+        let entry = |(name, value): (String, Json)| match read(value) {
+            Ok(value) => Ok((name, value)),
+            Err(wrong) => Err(wrong.in_member(&name)),
+        };
+        self.0.into_iter().map(entry).collect()
     }
 
     /// Takes the member `type`, and returns its position among the names of the variants.
@@ -174,14 +220,19 @@ impl<'o> Object<'o> {
     }
 
     /// Writes a member whatever its value is.
-    pub(super) fn entry(self, name: &str, value: &impl Data) -> Self {
-        if !self.is_empty {
+    pub(super) fn entry(mut self, name: &str, value: &impl Data) -> Self {
+        value.write_json(self.name(name));
+        self
+    }
+
+    /// Writes the name of a member, and returns the text to which its value must be appended.
+    pub fn name(&mut self, name: &str) -> &mut String {
+        if !std::mem::take(&mut self.is_empty) {
             self.out.push(',');
         }
         write_json_text(name, self.out);
         self.out.push(':');
-        value.write_json(self.out);
-        Self { is_empty: false, ..self }
+        self.out
     }
 
     pub fn end(self) {

@@ -49,11 +49,16 @@ impl<T: Data> LiveTopic<T> {
     }
 
     fn emit(&self, store: &mut dyn WriteStore, audience: Audience, event: &T) {
-        store.emit(self.name, &[], &LiveBody { audience, json: event.to_json() }.pack());
+        emit_live(store, self.name, audience, event.to_json());
     }
 
     #[doc(hidden)]
     pub fn shape(&self, types: &mut Types) -> quorate_wire::api::Shape {
         T::shape(types)
     }
+}
+
+/// Sends the JSON of a live event.
+pub fn emit_live(store: &mut dyn WriteStore, topic: &str, audience: Audience, json: String) {
+    store.emit(topic, &[], &LiveBody { audience, json }.pack());
 }

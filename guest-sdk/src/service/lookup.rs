@@ -18,13 +18,23 @@ const PAGE_ROWS: u32 = 256;
 const SPELLINGS_MAX: usize = 256;
 
 /// A part of a key, as a column.
+#[derive(Clone, Copy)]
 pub struct KeyColumn {
     pub(super) column_type: ColumnType,
     /// The name of the type in Rust.
     pub(super) stored_as: &'static str,
     matching: Matching,
-    /// Returns the encoding of a value, if the part can have that value.
-    encode: fn(&Value) -> Option<Vec<u8>>,
+    encoding: Encoding,
+}
+
+/// The way from a value of SQL to the bytes of a part.
+#[derive(Clone, Copy)]
+enum Encoding {
+    Function(fn(&Value) -> Option<Vec<u8>>),
+    /// The position among these names.
+    Choice(&'static [&'static str]),
+    /// The value itself, which has this number of bytes.
+    Array(usize),
 }
 
 /// The relation between the comparisons of SQL and those of a part's encodings.
@@ -40,18 +50,40 @@ enum Matching {
 
 impl KeyColumn {
     /// Returns the column of an enum without fields.
-    pub const fn of_choice(encode: fn(&Value) -> Option<Vec<u8>>) -> Self {
+    pub const fn of_choice(names: &'static [&'static str]) -> Self {
         Self {
             column_type: ColumnType::Text,
             stored_as: "enum",
             matching: Matching::Unordered,
-            encode,
+            encoding: Encoding::Choice(names),
+        }
+    }
+
+    /// Returns the column of a fixed number of bytes.
+    pub const fn of_array(bytes: usize) -> Self {
+        Self {
+            column_type: ColumnType::Bytes,
+            stored_as: "[u8; N]",
+            matching: Matching::Ordered,
+            encoding: Encoding::Array(bytes),
+        }
+    }
+
+    /// Returns the encoding of a value, if the part can have that value.
+    fn encode(&self, value: &Value) -> Option<Vec<u8>> {
+        match (self.encoding, value) {
+            (Encoding::Function(encode), _) => encode(value),
+            (Encoding::Choice(names), _) => position_of(value, names),
+            (Encoding::Array(length), Value::Bytes(bytes)) => {
+                (bytes.len() == length).then(|| bytes.clone())
+            }
+            (Encoding::Array(_), _) => None,
         }
     }
 }
 
 /// Returns the encoding of the only variant that a text can mean.
-pub fn position_of(value: &Value, names: &[&str]) -> Option<Vec<u8>> {
+fn position_of(value: &Value, names: &[&str]) -> Option<Vec<u8>> {
     let Value::Text(text) = value else { return None };
     let all = (0..=u8::MAX).zip(names).filter(|(_, name)| name.eq_ignore_ascii_case(text));
     Some(all.map(|(position, _)| position).collect::<Vec<_>>()).filter(|found| found.len() == 1)
@@ -103,11 +135,6 @@ fn text(value: &Value) -> Option<&str> {
     if let Value::Text(text) = value { Some(text) } else { None }
 }
 
-fn array<const N: usize>(value: &Value) -> Option<Vec<u8>> {
-    let Value::Bytes(bytes) = value else { return None };
-    (bytes.len() == N).then(|| bytes.clone())
-}
-
 macro_rules! parts {
     ($($type:ty: $column:ident, $matching:ident, $encode:expr, $cell:expr;)*) => {$(
         impl KeyPart for $type {
@@ -115,7 +142,7 @@ macro_rules! parts {
                 column_type: ColumnType::$column,
                 stored_as: stringify!($type),
                 matching: Matching::$matching,
-                encode: $encode,
+                encoding: Encoding::Function($encode),
             };
 
             fn cell(&self) -> Value {
@@ -148,12 +175,7 @@ parts! {
 }
 
 impl<const N: usize> KeyPart for [u8; N] {
-    const COLUMN: KeyColumn = KeyColumn {
-        column_type: ColumnType::Bytes,
-        stored_as: "[u8; N]",
-        matching: Matching::Ordered,
-        encode: array::<N>,
-    };
+    const COLUMN: KeyColumn = KeyColumn::of_array(N);
 
     fn cell(&self) -> Value {
         Value::Bytes(self.to_vec())
@@ -226,7 +248,7 @@ impl Lookup {
         let mut lookup = Self { pattern: vec![[tag; 2]], equal_columns: 0, bounds: Vec::new() };
         for (position, part) in parts {
             let own = constraints.iter().filter(|it| it.column as usize == position);
-            let usable = own.filter_map(|it| Some((it.operator, (part.encode)(&it.value)?)));
+            let usable = own.filter_map(|it| Some((it.operator, part.encode(&it.value)?)));
             let (equal, bounds): (Vec<_>, Vec<_>) = usable.partition(|it| it.0 == Operator::Eq);
             let Some((_, value)) = equal.first() else {
                 lookup.bounds =

@@ -2,10 +2,11 @@
 
 use std::marker::PhantomData;
 
-use quorate_wire::layout::{NodeId, Nodes, QueueLayout, queue_prefix};
+use quorate_wire::layout::{Nodes, QueueLayout, queue_prefix};
 use quorate_wire::{Codec, Failure};
 
-use crate::access;
+use super::bytes::{KeyBytes, ValueBytes};
+use crate::access::EntryTypes;
 use crate::key::Key;
 use crate::machine::{Context, undecodable};
 use crate::store::{Job, WriteStore};
@@ -85,7 +86,7 @@ type Run = Box<dyn Fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Ran>;
 /// A queue of any types, with its function.
 pub struct JobHandler {
     name: &'static str,
-    types: fn(&mut Nodes) -> (NodeId, NodeId),
+    types: EntryTypes,
     run: Run,
 }
 
@@ -94,15 +95,30 @@ impl JobHandler {
         queue: JobQueue<K, P>,
         function: fn(&Context, &mut dyn WriteStore, K, P) -> Ran,
     ) -> Self {
+        Self::of(queue, function)
+    }
+
+    pub fn described(
+        queue: JobQueue<KeyBytes, ValueBytes>,
+        types: EntryTypes,
+        function: impl Fn(&Context, &mut dyn WriteStore, KeyBytes, ValueBytes) -> Ran + 'static,
+    ) -> Self {
+        Self { types, ..Self::of(queue, function) }
+    }
+
+    fn of<K: Key + 'static, P: Codec + 'static>(
+        queue: JobQueue<K, P>,
+        function: impl Fn(&Context, &mut dyn WriteStore, K, P) -> Ran + 'static,
+    ) -> Self {
         let run: Run = Box::new(move |context, store, mut key, payload| {
             let key = K::decode_key(&mut key).map_err(undecodable)?;
             function(context, store, key, P::unpack(payload).map_err(undecodable)?)
         });
-        Self { name: queue.name, types: access::types::<K, P>, run }
+        Self { name: queue.name, types: EntryTypes::of::<K, P>(), run }
     }
 
     pub(super) fn layout(&self, nodes: &mut Nodes) -> QueueLayout {
-        let (key, payload) = (self.types)(nodes);
+        let (key, payload) = self.types.nodes(&[], nodes);
         QueueLayout { name: self.name.to_owned(), key, payload }
     }
 

@@ -1,43 +1,45 @@
 //! Relations that read only the rows which a condition on a key or an index allows.
 
-use quorate_wire::api::StoredTable;
-use quorate_wire::{Codec, Constraint, Relation, RelationColumn, RelationName};
+use quorate_wire::api::{Shape, StoredTable};
+use quorate_wire::{Codec, Column, Constraint, Relation, RelationColumn, RelationName, Value};
 
-use super::data::{Data, Types};
-use super::lookup::{KeyColumn, KeyColumns, Lookup};
-use crate::index::{Index, IndexedTable, Indexing};
+use super::data::Types;
+use super::lookup::{KeyColumn, Lookup};
+use crate::index::{IndexedTable, Indexing};
+use crate::key::Key;
 use crate::machine::{CheckPage, Context, RelationPage};
 use crate::store::{PAGE_BYTES, PAGE_ROWS_MAX, Page, ReadStore};
 use crate::table::Table;
 
-/// A table as a relation: the parts of its key, and then the fields of its rows. The attribute
-/// `table` makes one, and a machine that is written by hand can use it in `describe` and `scan`.
-///
-/// ```
-/// # use quorate_guest::{*, testing::MemoryStore};
-/// const CENTS: Table<(String, u32), i64> = Table::new(1);
-/// let relation = KeyedRelation::new("cents", &CENTS, &["owner", "account"]);
-///
-/// let mut store = MemoryStore::default();
-/// CENTS.put(&mut store, &("ann".into(), 7), &1250);
-/// CENTS.put(&mut store, &("bob".into(), 8), &3);
-/// let of_ann = Constraint { column: 0, operator: Operator::Eq, value: "Ann".into() };
-/// let page = relation.page(&Context::default(), &store, &[of_ann], None);
-/// assert_eq!(page.rows, [row!["ann", 7u32, 1250]]);
-/// ```
-pub struct KeyedRelation<K: 'static, V: 'static> {
-    name: &'static str,
-    table: &'static dyn AnyTable<K, V>,
-    key: &'static [&'static str],
-    indexes: Vec<IndexColumns<K, V>>,
-    is_visible: fn(&Context, &K, &V) -> bool,
+/// A table as a relation: the parts of its key, and then the fields of its rows.
+pub struct SelectedTable<K: 'static, V: 'static, C> {
+    pub name: &'static str,
+    pub table: &'static dyn AnyTable<K, V>,
+    /// The names of the key's parts.
+    pub key: &'static [&'static str],
+    pub indexes: Vec<IndexColumns<K, V>>,
+    pub cells: C,
+}
+
+/// Shows the entries of a table to SELECT, by their types in Rust or by a description.
+pub trait EntryCells<K, V> {
+    fn key_columns(&self) -> &[KeyColumn];
+
+    fn row_columns(&self) -> Vec<Column>;
+
+    fn row_shape(&self, types: &mut Types) -> Shape;
+
+    fn is_visible(&self, context: &Context, key: &K, row: &V) -> bool;
+
+    /// Returns the cells of the key, and those of the row.
+    fn cells(&self, key: &K, row: &V) -> (Vec<Value>, Vec<Value>);
 }
 
 /// An index, with the names and the types of its columns.
-struct IndexColumns<K: 'static, V: 'static> {
-    index: &'static dyn Indexing<K, V>,
-    names: &'static [&'static str],
-    parts: &'static [KeyColumn],
+pub struct IndexColumns<K: 'static, V: 'static> {
+    pub index: &'static dyn Indexing<K, V>,
+    pub names: &'static [&'static str],
+    pub parts: &'static [KeyColumn],
 }
 
 impl<K, V> IndexColumns<K, V> {
@@ -61,7 +63,7 @@ impl<K, V> AnyTable<K, V> for Table<K, V> {
     }
 }
 
-impl<K: KeyColumns, V: Codec> AnyTable<K, V> for IndexedTable<K, V> {
+impl<K: Key, V: Codec> AnyTable<K, V> for IndexedTable<K, V> {
     fn rows(&self) -> &Table<K, V> {
         &self.table
     }
@@ -71,79 +73,7 @@ impl<K: KeyColumns, V: Codec> AnyTable<K, V> for IndexedTable<K, V> {
     }
 }
 
-impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
-    /// Creates the relation of a [`Table`] or an [`IndexedTable`]. `key` names the parts of the
-    /// key.
-    ///
-    /// # Panics
-    /// If the key has another number of parts.
-    pub fn new(
-        name: &'static str,
-        table: &'static impl AnyTable<K, V>,
-        key: &'static [&'static str],
-    ) -> Self {
-        assert_eq!(key.len(), K::COLUMNS.len(), "{name} must name each part of its key");
-        Self { name, table, key, indexes: Vec::new(), is_visible: |_, _, _| true }
-    }
-
-    /// Lets conditions on these columns use an index of the table. The indexed value of each row
-    /// must be exactly these columns, or SELECT would miss rows.
-    ///
-    /// # Panics
-    /// If the index has another number of parts.
-    #[must_use]
-    pub fn indexed<I: KeyColumns>(
-        mut self,
-        index: &'static Index<K, V, I>,
-        names: &'static [&'static str],
-    ) -> Self {
-        assert_eq!(names.len(), I::COLUMNS.len(), "name each column of an index of {}", self.name);
-        self.indexes.push(IndexColumns { index, names, parts: I::COLUMNS });
-        self
-    }
-
-    /// Shows a user only the rows for which a function returns true.
-    #[must_use]
-    pub fn visible(self, is_visible: fn(&Context, &K, &V) -> bool) -> Self {
-        Self { is_visible, ..self }
-    }
-
-    /// Returns the relation for [`Description::relations`](crate::Description::relations).
-    pub fn describe(&self, database: &str) -> Relation {
-        Relation { name: RelationName::new(database, self.name), columns: self.columns() }
-    }
-
-    /// Returns one page, for [`Machine::scan`](crate::Machine::scan). It may have rows that a
-    /// constraint excludes, because the host filters again.
-    pub fn page(
-        &self,
-        context: &Context,
-        store: &dyn ReadStore,
-        constraints: &[Constraint],
-        cursor: Option<&[u8]>,
-    ) -> RelationPage {
-        let (table, columns) = (self.table.rows(), self.columns());
-        let mut best = (Lookup::new(table.tag, K::COLUMNS.iter().enumerate(), constraints), None);
-        let is_one_row = best.0.narrowness().0 == K::COLUMNS.len();
-        for index in self.indexes.iter().filter(|_| !is_one_row) {
-            let position = |name: &&str| columns.iter().position(|column| column.name == *name);
-            let parts = index.names.iter().map_while(position).zip(index.parts);
-            let lookup = Lookup::new(index.tag(), parts, constraints);
-            let is_narrower = lookup.narrowness() > best.0.narrowness();
-            if is_narrower && !store.is_incomplete_index(index.tag()) {
-                best = (lookup, Some(index.index));
-            }
-        }
-        let mut page = best.0.page(store, cursor);
-        if let Some(index) = best.1 {
-            page = self.rows_of(index, store, page);
-        }
-        let entries = page.pairs.iter().map(|(key, value)| table.entry(key, value));
-        let visible = entries.filter(|(key, value)| (self.is_visible)(context, key, value));
-        let rows = visible.map(|(key, value)| [key.cells(), self.fields(value.cells())].concat());
-        RelationPage { rows: rows.collect(), next: page.next }
-    }
-
+impl<K: Key, V: Codec, C: EntryCells<K, V>> SelectedTable<K, V, C> {
     /// Reads the rows for a page of an index, until they fill a page.
     fn rows_of(&self, index: &dyn Indexing<K, V>, store: &dyn ReadStore, found: Page) -> Page {
         let (mut pairs, mut bytes) = (Vec::new(), 0);
@@ -161,9 +91,10 @@ impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
     }
 
     fn columns(&self) -> Vec<RelationColumn> {
-        let key = self.key.iter().zip(K::COLUMNS);
+        let key = self.key.iter().zip(self.cells.key_columns());
         let key = key.map(|(name, part)| RelationColumn::constrainable(name, part.column_type));
-        let fields = self.fields(V::columns()).into_iter().map(|column| RelationColumn {
+        let fields = self.cells.row_columns().into_iter().filter(|column| self.is_own(column));
+        let fields = fields.map(|column| RelationColumn {
             constrainable: self.indexes.iter().any(|it| it.names.contains(&column.name.as_str())),
             name: column.name,
             column_type: column.column_type,
@@ -171,14 +102,13 @@ impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
         key.chain(fields).collect()
     }
 
-    /// Leaves out the fields that repeat a part of the key under its name.
-    fn fields<T>(&self, all: Vec<T>) -> Vec<T> {
-        let is_own = V::columns().into_iter().map(|it| !self.key.contains(&it.name.as_str()));
-        all.into_iter().zip(is_own).filter_map(|(field, is_own)| is_own.then_some(field)).collect()
+    /// Returns false for a field that repeats a part of the key under its name.
+    fn is_own(&self, field: &Column) -> bool {
+        !self.key.contains(&field.name.as_str())
     }
 }
 
-/// A [`KeyedRelation`] of any types.
+/// A [`SelectedTable`] of any types.
 pub trait AnyRelation {
     fn name(&self) -> &str;
 
@@ -197,13 +127,13 @@ pub trait AnyRelation {
     fn check(&self, store: &dyn ReadStore, cursor: Option<&[u8]>) -> CheckPage;
 }
 
-impl<K: KeyColumns, V: Codec + Data> AnyRelation for KeyedRelation<K, V> {
+impl<K: Key, V: Codec, C: EntryCells<K, V>> AnyRelation for SelectedTable<K, V, C> {
     fn name(&self) -> &str {
         self.name
     }
 
     fn describe(&self, database: &str) -> Relation {
-        self.describe(database)
+        Relation { name: RelationName::new(database, self.name), columns: self.columns() }
     }
 
     fn layout(&self, types: &mut Types) -> StoredTable {
@@ -213,8 +143,8 @@ impl<K: KeyColumns, V: Codec + Data> AnyRelation for KeyedRelation<K, V> {
         StoredTable {
             name: self.name.to_owned(),
             tag: self.table.rows().tag,
-            key: K::COLUMNS.iter().map(|part| part.stored_as.to_owned()).collect(),
-            row: V::shape(types),
+            key: self.cells.key_columns().iter().map(|part| part.stored_as.to_owned()).collect(),
+            row: self.cells.row_shape(types),
             indexes: self.indexes.iter().map(index).collect(),
         }
     }
@@ -226,7 +156,32 @@ impl<K: KeyColumns, V: Codec + Data> AnyRelation for KeyedRelation<K, V> {
         constraints: &[Constraint],
         cursor: Option<&[u8]>,
     ) -> RelationPage {
-        self.page(context, store, constraints, cursor)
+        let (table, columns, parts) = (self.table.rows(), self.columns(), self.cells.key_columns());
+        let mut best = (Lookup::new(table.tag, parts.iter().enumerate(), constraints), None);
+        let is_one_row = best.0.narrowness().0 == parts.len();
+        for index in self.indexes.iter().filter(|_| !is_one_row) {
+            let position = |name: &&str| columns.iter().position(|column| column.name == *name);
+            let parts = index.names.iter().map_while(position).zip(index.parts);
+            let lookup = Lookup::new(index.tag(), parts, constraints);
+            let is_narrower = lookup.narrowness() > best.0.narrowness();
+            if is_narrower && !store.is_incomplete_index(index.tag()) {
+                best = (lookup, Some(index.index));
+            }
+        }
+        let mut page = best.0.page(store, cursor);
+        if let Some(index) = best.1 {
+            page = self.rows_of(index, store, page);
+        }
+
+        let is_own = Vec::from_iter(self.cells.row_columns().iter().map(|it| self.is_own(it)));
+        let entries = page.pairs.iter().map(|(key, value)| table.entry(key, value));
+        let visible = entries.filter(|(key, row)| self.cells.is_visible(context, key, row));
+        let rows = visible.map(|(key, row)| {
+            let (mut cells, fields) = self.cells.cells(&key, &row);
+            cells.extend(fields.into_iter().zip(&is_own).filter(|it| *it.1).map(|it| it.0));
+            cells
+        });
+        RelationPage { rows: rows.collect(), next: page.next }
     }
 
     fn check(&self, store: &dyn ReadStore, cursor: Option<&[u8]>) -> CheckPage {

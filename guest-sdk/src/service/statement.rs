@@ -2,19 +2,22 @@
 
 use quorate_wire::{Failure, errors};
 
-use super::calls::{Call, Service};
+use super::calls::{AnyCall, Dispatcher};
 use super::json::{Json, Members};
 use super::number::whole;
 use crate::Tokens;
 
 /// Returns the call that a statement names, and its arguments.
-pub(super) fn parse<'s>(service: &'s Service, text: &str) -> Result<(&'s Call, Members), Failure> {
+pub(super) fn parse<'s, C: AnyCall>(
+    service: &'s Dispatcher<C>,
+    text: &str,
+) -> Result<(&'s C, Members), Failure> {
     let mut tokens = Tokens::new(text);
     tokens.expect("CALL")?;
     let call = service.find(&tokens.name()?, str::eq_ignore_ascii_case)?;
     let mut members = Members::default();
     if tokens.accept("(") && !tokens.accept(")") {
-        for position in 0..=call.arguments.len() {
+        for position in 0..=call.argument_names().len() {
             let (name, value) = argument(&mut tokens, call, position)?;
             if members.0.insert(name.clone(), value).is_some() {
                 let message = format!("the argument '{name}' is given twice");
@@ -33,23 +36,23 @@ pub(super) fn parse<'s>(service: &'s Service, text: &str) -> Result<(&'s Call, M
 /// Takes an argument. An unknown name is refused later, as it is in JSON.
 fn argument(
     tokens: &mut Tokens<'_>,
-    call: &Call,
+    call: &impl AnyCall,
     position: usize,
 ) -> Result<(String, Json), Failure> {
-    let mut ahead = tokens.clone();
-    let name = match (ahead.name(), ahead.accept("=>"), call.arguments.get(position)) {
+    let (mut ahead, names) = (tokens.clone(), call.argument_names());
+    let name = match (ahead.name(), ahead.accept("=>"), names.get(position)) {
         (Ok(name), true, _) => {
             *tokens = ahead;
             name
         }
-        (_, _, Some(argument)) => argument.name.to_owned(),
+        (_, _, Some(argument)) => (*argument).to_owned(),
         (_, _, None) => {
-            return Err(tokens.error(&format!("{} has no further argument", call.name)));
+            return Err(tokens.error(&format!("{} has no further argument", call.name())));
         }
     };
     let literal = literal(tokens)?;
-    Ok(match call.arguments.iter().find(|known| known.name.eq_ignore_ascii_case(&name)) {
-        Some(known) => (known.name.to_owned(), (known.json_of_literal)(literal)),
+    Ok(match names.iter().position(|known| known.eq_ignore_ascii_case(&name)) {
+        Some(known) => (names[known].to_owned(), call.json_of_literal(known, literal)),
         None => (name, literal),
     })
 }

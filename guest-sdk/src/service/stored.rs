@@ -30,7 +30,12 @@ impl<'a> StoredFields<'a> {
     }
 
     pub fn get<T: Codec>(&self, name: &str) -> Result<T, DecodeError> {
+        T::unpack(self.bytes(name))
+    }
+
+    /// Returns the encoding of a field, also of one that is left out.
+    pub fn bytes(&self, name: &str) -> &'a [u8] {
         let found = self.0.iter().find(|(own, _)| *own == name.as_bytes());
-        T::unpack(found.map_or(&EMPTY, |(_, bytes)| bytes))
+        found.map_or(&EMPTY, |(_, bytes)| bytes)
     }
 }

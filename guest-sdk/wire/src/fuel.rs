@@ -25,8 +25,9 @@ pub fn advice(limit: u64, is_beside: bool) -> String {
     let place = if is_capped { " beside the default module" } else { "" };
     let mut advice = format!(
         "A command{place} has {limit} units of fuel, and each written row costs over {}. Change \
-         fewer rows in one command, and leave the rest to a job. Each log entry gets a new \
-         instance, so a command also pays for building statics, such as a Regex in a LazyLock",
+         fewer rows in one command, and leave the rest to a job. In Rust, a command also pays \
+         for building statics, such as a Regex in a LazyLock, because each log entry gets a new \
+         instance",
         CALL + WRITE
     );
     if is_capped && limit < RAISED_MAX {

@@ -268,11 +268,19 @@ pub fn short_name(type_name: &str) -> String {
     pieces.map(|piece| piece.rsplit("::").next().unwrap_or(piece)).collect()
 }
 
+/// Tells a struct or an enum from all others of its module.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TypeIdentity {
+    Rust(TypeId),
+    /// The position of the type in a description.
+    Described(u32),
+}
+
 /// Collects the nodes of a layout.
 #[derive(Default)]
 pub struct Nodes {
     pub all: Vec<Node>,
-    defined: BTreeMap<TypeId, NodeId>,
+    defined: BTreeMap<TypeIdentity, NodeId>,
     /// The wrappers whose content is being described.
     open: Vec<TypeId>,
 }
@@ -291,11 +299,20 @@ impl Nodes {
 
     /// Adds the node of the type `T` once. It may contain itself.
     pub fn define<T: 'static>(&mut self, node: impl FnOnce(&mut Self) -> Node) -> NodeId {
-        if let Some(known) = self.defined.get(&TypeId::of::<T>()) {
+        self.define_as(TypeIdentity::Rust(TypeId::of::<T>()), node)
+    }
+
+    /// Works as [`define`](Self::define), also for a type that Rust does not know.
+    pub fn define_as(
+        &mut self,
+        identity: TypeIdentity,
+        node: impl FnOnce(&mut Self) -> Node,
+    ) -> NodeId {
+        if let Some(known) = self.defined.get(&identity) {
             return *known;
         }
-        let id = self.unknown::<T>();
-        self.defined.insert(TypeId::of::<T>(), id);
+        let id = self.add(Node::Unknown(String::new()));
+        self.defined.insert(identity, id);
         self.all[id.0 as usize] = node(self);
         id
     }
