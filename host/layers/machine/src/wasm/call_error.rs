@@ -19,6 +19,9 @@ use crate::types::{Rejection, ViewError};
 const FUNCTIONS_MAX: usize = 12;
 const FUNCTION_BYTES_MAX: usize = 120;
 
+/// The beginning of what wasmtime shows for a function without a name.
+const UNNAMED: &str = "<wasm function ";
+
 /// The beginning of the error that a module traces when it panics.
 const PANIC: &str = "panicked at ";
 
@@ -157,6 +160,8 @@ fn functions(backtrace: &WasmBacktrace) -> Vec<String> {
     let text = backtrace.to_string();
     let frames = text.lines().filter_map(|line| line.split_once(" - "));
     let names = frames.map(|(_, rest)| rest.split_once('!').map_or(rest, |(_, name)| name));
+    // A module without names, such as one in TypeScript, would show only the numbers of functions.
+    let names = names.filter(|name| !name.starts_with(UNNAMED));
     let mut told: Vec<(String, u32)> = Vec::new();
     for mut name in without_panicking(names.map(without_hashes).collect()) {
         // The name of a generic function can be very long.
