@@ -70,7 +70,9 @@ lint: setup       ## formatting, lints, types and licences; ADVISORIES=yes also 
 		PYTHONPATH=$$(echo "$$tools"/lib/python3*/site-packages) "$$clients/bin/python" -m mypy \
 		--config-file python/mypy.ini --cache-dir $(target)/mypy python/quorate
 	xtask/setup.sh console && cd host/console && npm run --silent lint
+	xtask/lint-typescript.sh
 	cargo clippy --locked --workspace --all-targets -- -D warnings
+	cargo clippy --locked -p quorate-script --no-deps --target wasm32-unknown-unknown -- -D warnings
 	cargo clippy $(program) --no-default-features -- -D warnings
 	@xtask/setup.sh deny
 	cargo deny --locked check --allow duplicate bans licenses sources $(if $(ADVISORIES)$(advisories),advisories)
@@ -102,7 +104,7 @@ compile-tests:    ## the same, and all tests in Rust with their modules and clie
 	@xtask/setup.sh guest client c tests host -- cargo build --locked --workspace --lib $(faults)
 	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the program and the tests)
-	@xtask/setup.sh lake-tools azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	@xtask/setup.sh lake-tools azurite provider typescript node >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	@cargo build --locked --quiet -p quorate-smith --features generate --target-dir $(target)/smith
 	@xtask/libraries.sh offer $(target)
 	$(call say,compiling the modules to machine code)
@@ -124,7 +126,7 @@ else
 endif
 
 host-only:        ## the program without the lake, for your own modules: target/host-only/production/quorate
-	@xtask/setup.sh host -- $(optimised) $(call without_lake,$(target)/package) --lib
+	@xtask/setup.sh guest host -- $(optimised) $(call without_lake,$(target)/package) --lib
 	$(call say,compiling the optimised program without the lake)
 	@$(optimised) $(call without_lake,$(target)/package)
 

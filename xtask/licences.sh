@@ -8,8 +8,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 declare -A seen
-libraries=$(cargo tree --locked -p quorate -e normal --prefix none ${1:+--target "$1"} \
-    --format '{p}: {l}' | sed -E 's/ \(\*\)$//; s/ \((proc-macro|\/[^)]*)\)//g' | sort -u)
+tree() { cargo tree --locked -e normal --prefix none --format '{p}: {l}' "$@"; }
+# The program contains the runtime for TypeScript, with QuickJS and the C library of wasi-sdk.
+libraries=$({
+    tree -p quorate ${1:+--target "$1"}
+    tree -p quorate-script --target wasm32-unknown-unknown
+} | sed -E 's/ \(\*\)$//; s/ \((proc-macro|\/[^)]*)\)//g' | sort -u)
 printf 'Libraries in the program quorate, with their licences:\n\n%s\n' "$libraries"
 folders=$(cargo metadata --locked --format-version 1 |
     grep -oE '"manifest_path":"[^"]+/Cargo.toml"' | sed -E 's/.*:"(.*)\/Cargo.toml"/\1/')

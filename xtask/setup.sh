@@ -20,6 +20,7 @@
 #   deny       cargo-deny, which checks the dependencies
 #   console    the linter, type checker and browser driver of the console, with Node.js. Links them
 #              as host/console/node_modules
+#   typescript the packages of the modules in TypeScript that tests build. Prints their folder
 #   node       Node.js 20 or later, for the browser driver. Needs micromamba on Debian 12. Prints its
 #              path
 #   chromium   the browser for the tests of the console, and a font for its pictures
@@ -112,6 +113,7 @@ for part in "${parts[@]}"; do
     wheel) show '' install_wheel ;;
     deny) setup_cargo_command deny 0.19.0 ;;
     console) setup_console ;;
+    typescript) show '' install_typescript ;;
     node) setup_node ;;
     chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
     mdbook) show /bin/mdbook install_rust_program mdbook 0.5.2 ;;

@@ -1,5 +1,6 @@
 //! Builds the catalog module if the program is to contain it, collects the files that `quorate
-//! module new` writes, finds the commit for `--version`, and links libstdc++ statically.
+//! module new` writes and builds the runtime for TypeScript among them,
+//! finds the commit for `--version`, and links libstdc++ statically.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -26,12 +27,19 @@ const RULE: [(&str, &str); 3] = [
 /// The same with `--language js`.
 const JAVASCRIPT_RULE: [(&str, &str); 2] =
     [("guest-sdk/rule-template-js", ""), ("wit/deps/rule", "sdk/wit/")];
+/// The same for `quorate module new --language ts`, which also gets the runtime.
+const TYPESCRIPT_MODULE: [(&str, &str); 2] =
+    [("guest-sdk/template-ts", ""), ("guest-sdk/typescript", "sdk/")];
 
 fn main() -> Result<()> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    template(&MODULE, &out.join("module_template.rs"))?;
-    template(&RULE, &out.join("rule_template.rs"))?;
-    template(&JAVASCRIPT_RULE, &out.join("javascript_template.rs"))?;
+    template(&MODULE, &[], &out.join("module_template.rs"))?;
+    template(&RULE, &[], &out.join("rule_template.rs"))?;
+    template(&JAVASCRIPT_RULE, &[], &out.join("javascript_template.rs"))?;
+    let runtime = xtask::build_script_runtime(&out)?;
+    xtask::watch_sources(&runtime)?;
+    let built = [("sdk/runtime.wasm", runtime)];
+    template(&TYPESCRIPT_MODULE, &built, &out.join("typescript_template.rs"))?;
     let is_release = env::var("PROFILE")? == "release";
     version(is_release)?;
     link_libstdcxx(&out.join("static"))?;
@@ -90,8 +98,8 @@ fn link_libstdcxx(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Writes a Rust array with path and content of each template file.
-fn template(folders: &[(&str, &str)], out: &Path) -> Result<()> {
+/// Writes a Rust array with path and content of each template file. `built` has further files.
+fn template(folders: &[(&str, &str)], built: &[(&str, PathBuf)], out: &Path) -> Result<()> {
     let mut table = String::from("&[\n");
     for (folder, place) in folders {
         let folder = xtask::workspace().join(folder);
@@ -104,6 +112,9 @@ fn template(folders: &[(&str, &str)], out: &Path) -> Result<()> {
             let path = format!("{place}{}", name.to_str().context("a file name is not UTF-8")?);
             writeln!(table, "    ({path:?}, include_bytes!({file:?})),")?;
         }
+    }
+    for (path, file) in built {
+        writeln!(table, "    ({path:?}, include_bytes!({file:?})),")?;
     }
     table.push_str("]\n");
     Ok(fs::write(out, table)?)

@@ -80,6 +80,12 @@ setup_console() {
         ln -sfn "$folder/node_modules" "$console/node_modules"
 }
 
+install_typescript() {
+    local source="$root/tests/typescript"
+    install_once "typescript-$(digest "$source/package-lock.json")" "the tools for TypeScript" \
+        fill_with_npm "$source"/package{,-lock}.json
+}
+
 # Prints a Node.js that is new enough for the browser driver.
 setup_node() {
     node -e 'process.exit(+(parseInt(process.versions.node) < 20))' 2>/dev/null &&

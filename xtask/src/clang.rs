@@ -83,7 +83,7 @@ fn sources(folder: &Path) -> Result<Vec<PathBuf>> {
 
 /// Returns the path of a program in PATH. If no program has this name, searches for the name with a
 /// version, newest first.
-fn find(program: &str) -> Result<PathBuf> {
+pub(crate) fn find(program: &str) -> Result<PathBuf> {
     let versions = VERSIONS.rev().map(|version| format!("{program}-{version}"));
     let names = std::iter::once(program.to_owned()).chain(versions);
     let path = env::var_os("PATH").unwrap_or_default();

@@ -13,6 +13,7 @@ mod catalog;
 pub mod clang;
 mod commit;
 mod folders;
+mod script;
 mod toolchain;
 mod watch;
 
@@ -26,6 +27,7 @@ use sha2::{Digest, Sha256};
 
 pub use catalog::{QUICK_CATALOG, build_dev_catalog};
 pub use commit::Commit;
+pub use script::build_script_runtime;
 use toolchain::{TARGET, Toolchain};
 pub use watch::watch_sources;
 
@@ -54,7 +56,7 @@ pub struct Module {
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
 /// The Rust modules and rules of this repository, including the other versions that tests activate.
-pub const MODULES: [Module; 16] = [
+pub const MODULES: [Module; 18] = [
     CATALOG,
     Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "kv", variant: None, features: &[] },
@@ -66,6 +68,8 @@ pub const MODULES: [Module; 16] = [
     Module { name: "seats", variant: Some("0.2.0"), features: &["by-hand"] },
     Module { name: "seats", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "bank", variant: None, features: &[] },
+    Module { name: "depot", variant: None, features: &[] },
+    Module { name: "depot", variant: Some("1.0.0"), features: &["first"] },
     Module { name: "faulty", variant: None, features: &[] },
     Module { name: "faulty", variant: Some("2.0.0"), features: &["schema2"] },
     Module { name: "faulty", variant: Some("2.0.1"), features: &["stepped"] },
@@ -137,6 +141,21 @@ pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
 
 /// Returns the component of a module, and writes the list of its sources beside `path`.
 fn compile(module: &Module, profile: &str, path: &Path) -> Result<Vec<u8>> {
+    let build = CoreBuild { profile, stack_bytes: STACK_BYTES, variables: &[] };
+    quorate_pack::component(&compile_core(module, &build, path)?)
+        .with_context(|| format!("cannot make a component of {}", module.name))
+}
+
+/// The settings with which Cargo compiles a core module.
+struct CoreBuild<'b> {
+    profile: &'b str,
+    stack_bytes: u32,
+    variables: &'b [(&'b str, &'b OsStr)],
+}
+
+/// Works as [`compile`], and returns the core module.
+fn compile_core(module: &Module, build: &CoreBuild<'_>, path: &Path) -> Result<Vec<u8>> {
+    let CoreBuild { profile, stack_bytes, variables } = *build;
     let workspace = workspace();
     // All versions of a package have the same output path. In one folder, Cargo would compile each
     // again after every build of another one.
@@ -154,7 +173,7 @@ fn compile(module: &Module, profile: &str, path: &Path) -> Result<Vec<u8>> {
     cargo.args(["rustc", "--locked", "--lib", "--crate-type", "cdylib"]);
     cargo.args(["--package", module.name, "--profile", profile, "--target", TARGET]);
     cargo.args(["--features", &module.features.join(",")]);
-    cargo.arg("--target-dir").arg(&target_dir);
+    cargo.arg("--target-dir").arg(&target_dir).envs(variables.iter().copied());
     for (name, _) in std::env::vars_os() {
         if PROFILE_VARIABLES.iter().any(|start| name.to_string_lossy().starts_with(start)) {
             cargo.env_remove(name);
@@ -169,22 +188,22 @@ fn compile(module: &Module, profile: &str, path: &Path) -> Result<Vec<u8>> {
         );
         Ok(())
     };
-    let flags = rustflags(&toolchain, &workspace, &target_dir)?;
+    let flags = rustflags(&toolchain, &workspace, &target_dir, stack_bytes)?;
     run(&flags)?;
     // The first download from a registry creates a folder that the flags did not name.
-    let complete = rustflags(&toolchain, &workspace, &target_dir)?;
+    let complete = rustflags(&toolchain, &workspace, &target_dir, stack_bytes)?;
     if complete != flags {
         run(&complete)?;
     }
 
     let library = module.name.replace('-', "_");
     let core = target_dir.join(TARGET).join(profile).join(library).with_extension("wasm");
-    let component = componentise(&core)?;
+    let compiled = fs::read(&core).with_context(|| format!("cannot read {}", core.display()))?;
     let sources = core.with_extension("d");
     let list = fs::read(&sources).with_context(|| format!("cannot read {}", sources.display()))?;
     drop(lock);
     write_if_changed(&watch::list_of(path), &list)?;
-    Ok(component)
+    Ok(compiled)
 }
 
 /// Runs a plain `cargo component build` in the folder of a crate, as module authors do. Returns the
@@ -254,8 +273,13 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 /// Returns the compiler flags, in the encoding of Cargo that allows blanks in them.
-fn rustflags(toolchain: &Toolchain, workspace: &Path, target_dir: &Path) -> Result<OsString> {
-    let stack = format!("-Clink-arg=-zstack-size={STACK_BYTES}");
+fn rustflags(
+    toolchain: &Toolchain,
+    workspace: &Path,
+    target_dir: &Path,
+    stack_bytes: u32,
+) -> Result<OsString> {
+    let stack = format!("-Clink-arg=-zstack-size={stack_bytes}");
     let mut flags = vec![OsString::from("-Clink-arg=--stack-first"), stack.into()];
     flags.extend(folders::remappings(toolchain, workspace, target_dir)?);
     Ok(flags.join(OsStr::new("\x1f")))

@@ -38,7 +38,7 @@ struct Package {
 pub(super) fn manifest(folder: &Path) -> anyhow::Result<PathBuf> {
     folder.join("Cargo.toml").canonicalize().with_context(|| {
         format!(
-            "{} has no Cargo.toml; name the directory of a crate, or create one with `quorate \
+            "{} has no Cargo.toml; name the directory of a module, or create one with `quorate \
              module new`",
             folder.display()
         )
@@ -73,13 +73,18 @@ pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
     if target == WASI {
         return Ok(Built { component: wasm, sources });
     }
-    let core = std::fs::read(&wasm).with_context(|| format!("cannot read {}", wasm.display()))?;
-    let packed = quorate_pack::component(&core)
-        .with_context(|| format!("cannot convert {}", wasm.display()))?;
     let component = output.with_extension("component.wasm");
-    std::fs::write(&component, packed)
-        .with_context(|| format!("cannot write {}", component.display()))?;
+    pack(&wasm, &component)?;
     Ok(Built { component, sources })
+}
+
+/// Writes the component for the file of a core module.
+pub(super) fn pack(core: &Path, component: &Path) -> anyhow::Result<()> {
+    let bytes = std::fs::read(core).with_context(|| format!("cannot read {}", core.display()))?;
+    let packed = quorate_pack::component(&bytes)
+        .with_context(|| format!("cannot convert {}", core.display()))?;
+    std::fs::write(component, packed)
+        .with_context(|| format!("cannot write {}", component.display()))
 }
 
 /// Returns the variable that gives the folders of Cargo's registries a name that all builders

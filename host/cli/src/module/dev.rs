@@ -26,7 +26,7 @@ const REFUSALS_MAX: u32 = 10;
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Directory of the crate
+    /// Directory of the crate or package
     #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
     /// Replace a default module of another name, instead of running beside it

@@ -6,10 +6,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use clap::{Args, ValueEnum};
 
-use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, Template};
+use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, TYPESCRIPT_MODULE, Template};
 use crate::edition::HAS_LAKE;
 use crate::{Exit, table};
 
@@ -29,7 +29,7 @@ const RESERVED: &[&str] = &[
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Name of the module and its crate: lower-case letters, digits, '-' and '_'
+    /// Name of the module: lower-case letters, digits, '-' and '_'
     name: String,
     /// Directory to create (default: the name of the module)
     #[arg(long, value_name = "DIR")]
@@ -37,8 +37,8 @@ pub(super) struct Arguments {
     /// Create a commit rule for Iceberg tables instead of a module
     #[arg(long, hide = !HAS_LAKE)]
     rule: bool,
-    /// Language of the rule (default: rust)
-    #[arg(long, requires = "rule", hide = !HAS_LAKE)]
+    /// Language: rust or ts for a module, and rust or js for a rule (default: rust)
+    #[arg(long)]
     language: Option<Language>,
 }
 
@@ -47,14 +47,27 @@ enum Language {
     Rust,
     #[value(alias = "javascript")]
     Js,
+    #[value(alias = "typescript")]
+    Ts,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
     let name = &arguments.name;
     let folder = arguments.path.clone().unwrap_or_else(|| PathBuf::from(name));
-    let (template, test) = match arguments.language {
-        Some(Language::Js) => (&JAVASCRIPT_RULE, "npm install && npm test"),
-        Some(Language::Rust) | None => (if arguments.rule { &RULE } else { &MODULE }, "cargo test"),
+    let (cargo, npm) = ("cargo test", "npm install && npm test");
+    let (template, test) = match (arguments.language.unwrap_or(Language::Rust), arguments.rule) {
+        (Language::Rust, false) => (&MODULE, cargo),
+        (Language::Rust, true) => (&RULE, cargo),
+        (Language::Ts, false) => (&TYPESCRIPT_MODULE, npm),
+        (Language::Js, true) => (&JAVASCRIPT_RULE, npm),
+        (Language::Js, false) => {
+            let message = "--language js is for rules; add --rule, or choose --language ts";
+            return Err(Exit::usage(anyhow!(message)));
+        }
+        (Language::Ts, true) => {
+            let message = "--language ts is for modules; leave out --rule, or choose --language js";
+            return Err(Exit::usage(anyhow!(message)));
+        }
     };
     write(template, name, &folder).map_err(Exit::usage)?;
     table::print(&format!("wrote {} '{name}' to {}", template.kind, folder.display()))?;

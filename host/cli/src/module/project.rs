@@ -1,26 +1,30 @@
-//! Builds the folder of an author: a crate, or a rule in JavaScript.
+//! Builds the folder of an author: a crate, a module in TypeScript, or a rule in JavaScript.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
 use super::cargo::{self, Built, command};
-use super::template::JAVASCRIPT_RULE;
+use super::template::{JAVASCRIPT_RULE, TYPESCRIPT_MODULE};
 use crate::table;
 
-/// Returns whether a folder has a rule in JavaScript.
-pub(super) fn is_javascript(folder: &Path) -> bool {
-    folder.join(JAVASCRIPT_RULE.sdk_manifest).is_file()
+/// Returns whether npm builds a folder.
+pub(super) fn uses_npm(folder: &Path) -> bool {
+    is_typescript(folder) || folder.join(JAVASCRIPT_RULE.sdk_manifest).is_file()
+}
+
+fn is_typescript(folder: &Path) -> bool {
+    folder.join(TYPESCRIPT_MODULE.sdk_manifest).is_file() && !folder.join("Cargo.toml").exists()
 }
 
 /// Returns the name of the file with the name and the version.
 pub(super) fn manifest_name(folder: &Path) -> &'static str {
-    if is_javascript(folder) { "package.json" } else { "Cargo.toml" }
+    if uses_npm(folder) { "package.json" } else { "Cargo.toml" }
 }
 
 /// Returns the absolute path of that file.
 pub(super) fn manifest(folder: &Path) -> anyhow::Result<PathBuf> {
-    if !is_javascript(folder) {
+    if !uses_npm(folder) {
         return cargo::manifest(folder);
     }
     let path = folder.join(manifest_name(folder));
@@ -29,12 +33,32 @@ pub(super) fn manifest(folder: &Path) -> anyhow::Result<PathBuf> {
 
 /// Builds the component. The tools show their progress and their errors.
 pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
-    if !is_javascript(folder) {
+    if !uses_npm(folder) {
         return cargo::build(folder).await;
     }
-    table::print_error("building the rule: npm run build");
+    if is_typescript(folder) {
+        return build_typescript(folder).await;
+    }
+    run_npm_build(folder, "rule").await?;
+    Ok(Built { component: folder.join("target/rule.wasm"), sources: None })
+}
+
+async fn build_typescript(folder: &Path) -> anyhow::Result<Built> {
+    let absolute = folder.canonicalize()?;
+    let has_packages = absolute.ancestors().any(|above| above.join("node_modules").exists());
+    ensure!(has_packages, "the packages of {} are missing; run `npm install`", absolute.display());
+    run_npm_build(folder, "module").await?;
+
+    let target = folder.join("target");
+    let component = target.join("module.wasm");
+    cargo::pack(&target.join("module.core.wasm"), &component)?;
+    Ok(Built { component, sources: Some(target.join("module.d")) })
+}
+
+async fn run_npm_build(folder: &Path, kind: &str) -> anyhow::Result<()> {
+    table::print_error(&format!("building the {kind}: npm run build"));
     let status = command("npm", folder).args(["run", "--silent", "build"]).status().await;
     let status = status.context("cannot run npm; install Node.js")?;
-    ensure!(status.success(), "the rule does not build; the errors are above");
-    Ok(Built { component: folder.join("target/rule.wasm"), sources: None })
+    ensure!(status.success(), "the {kind} does not build; the errors are above");
+    Ok(())
 }

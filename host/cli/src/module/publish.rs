@@ -21,7 +21,7 @@ const BREAKS: [&str; 6] = ["name", "statements", "relations", "calls", "topics",
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Directory of the crate, or a component file that is built already
+    /// Directory of the crate or package, or a component file that is built already
     #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
     /// Minisign signature file (default: the component file's name followed by .minisig, if it

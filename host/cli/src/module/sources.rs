@@ -11,8 +11,8 @@ use walkdir::{DirEntry, WalkDir};
 /// Maximum number of files and folders in a crate that are looked at.
 const ENTRIES_MAX: usize = 100_000;
 /// The endings of files that count although no build has used them yet.
-const ENDINGS: [&str; 3] = ["rs", "toml", "lock"];
-const JAVASCRIPT_ENDINGS: [&str; 3] = ["js", "mjs", "json"];
+const ENDINGS: &[&str] = &["rs", "toml", "lock"];
+const NPM_ENDINGS: &[&str] = &["js", "mjs", "json", "ts", "mts", "wasm"];
 
 /// The size and the time of the last change of each source.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -21,8 +21,7 @@ pub(super) struct Sources(BTreeMap<PathBuf, Option<(u64, SystemTime)>>);
 impl Sources {
     /// Looks at the code and manifests in a folder, and at the files in `used`.
     pub fn of(folder: &Path, used: &[PathBuf]) -> anyhow::Result<Self> {
-        let endings =
-            if super::project::is_javascript(folder) { JAVASCRIPT_ENDINGS } else { ENDINGS };
+        let endings = if super::project::uses_npm(folder) { NPM_ENDINGS } else { ENDINGS };
         let mut paths = used.to_vec();
         let entries = WalkDir::new(folder).into_iter().filter_entry(may_have_sources);
         for (count, entry) in entries.flatten().enumerate() {

@@ -31,3 +31,9 @@ pub(super) const JAVASCRIPT_RULE: Template = Template {
     sdk_manifest: "sdk/build.js",
     files: include!(concat!(env!("OUT_DIR"), "/javascript_template.rs")),
 };
+
+pub(super) const TYPESCRIPT_MODULE: Template = Template {
+    kind: "module",
+    sdk_manifest: "sdk/package.json",
+    files: include!(concat!(env!("OUT_DIR"), "/typescript_template.rs")),
+};

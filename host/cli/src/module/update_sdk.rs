@@ -11,7 +11,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use semver::Version;
 
-use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, Template};
+use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, TYPESCRIPT_MODULE, Template};
 use crate::{Exit, table};
 
 /// The version of the SDK in this program.
@@ -24,7 +24,7 @@ const ADAPTER: [&str; 2] =
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Directory of a crate that `quorate module new` has created
+    /// Directory of a crate or package that `quorate module new` has created
     #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
 }
@@ -52,11 +52,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
         ))?;
     }
     let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
-    if template.kind == MODULE.kind && !manifest.contains("adapter") {
+    if template.sdk_manifest == MODULE.sdk_manifest && !manifest.contains("adapter") {
         let lines = ADAPTER.join("\n");
         table::print_error(&format!("to use `cargo component build`, add to Cargo.toml:\n{lines}"));
     }
-    let tool = if super::project::is_javascript(folder) { "npm" } else { "cargo" };
+    let tool = if super::project::uses_npm(folder) { "npm" } else { "cargo" };
     table::print_error(&format!(
         "next: {tool} test; a cluster takes the new build under a new version only"
     ));
@@ -69,7 +69,7 @@ fn template_of(folder: &Path) -> anyhow::Result<&'static Template> {
         Some((template, fs::read_to_string(folder.join(template.sdk_manifest)).ok()?))
     };
     let Some((template, manifest)) =
-        [&MODULE, &RULE, &JAVASCRIPT_RULE].into_iter().find_map(with_manifest)
+        [&MODULE, &RULE, &JAVASCRIPT_RULE, &TYPESCRIPT_MODULE].into_iter().find_map(with_manifest)
     else {
         bail!(
             "{} has no copy of the SDK in {SDK}; name the directory of a crate that `quorate \
@@ -77,7 +77,9 @@ fn template_of(folder: &Path) -> anyhow::Result<&'static Template> {
             folder.display()
         );
     };
-    let version = manifest.lines().find_map(|line| line.strip_prefix("version = \""));
+    let version = manifest.lines().find_map(|line| {
+        line.strip_prefix("version = \"").or_else(|| line.strip_prefix("  \"version\": \""))
+    });
     let version = version.and_then(|it| Version::parse(it.split('"').next()?).ok());
     let own = Version::parse(VERSION)?;
     if let Some(version) = version.filter(|version| *version > own) {
@@ -167,6 +169,19 @@ mod tests {
             assert!(read(template.sdk_manifest).contains(&format!("\nversion = \"{VERSION}\"")));
             assert_eq!(update(template, dir.path()).unwrap(), Updated::default());
         }
+    }
+
+    #[test]
+    fn the_sdk_for_typescript_has_its_runtime_and_the_version_of_the_release() {
+        let dir = tempfile::tempdir().unwrap();
+        let manifest = dir.path().join(TYPESCRIPT_MODULE.sdk_manifest);
+        write(&manifest, b"{\n  \"version\": \"99.0.0\"\n}").unwrap();
+        assert!(template_of(dir.path()).err().unwrap().to_string().contains("use a newer program"));
+
+        write(&manifest, b"{\n  \"version\": \"0.1.0\"\n}").unwrap();
+        update(template_of(dir.path()).unwrap(), dir.path()).unwrap();
+        assert!(fs::read_to_string(manifest).unwrap().contains(&format!("\"{VERSION}\"")));
+        assert!(fs::read(dir.path().join("sdk/runtime.wasm")).unwrap().starts_with(b"\0asm"));
     }
 
     #[test]

@@ -1,0 +1,66 @@
+// Builds src/service.ts into target/module.core.wasm. `quorate module publish` calls this, and
+// packs that file. The same sources and packages always give the same bytes.
+
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import { createRequire } from "node:module";
+import path from "node:path";
+import { bundle } from "./bundle.ts";
+import { BuildError } from "./error.ts";
+import { snapshot } from "./snapshot.ts";
+
+const OUTPUT = "target/module.core.wasm";
+/** The fuel for each byte of the heap that a call puts back. */
+const FUEL_PER_HEAP_BYTE = 0.28;
+
+/** Returns the errors that `tsc` finds, or an empty text. */
+function checkTypes(): Promise<string> {
+  const manifest = createRequire(path.resolve("package.json")).resolve("typescript/package.json");
+  const words = [path.join(path.dirname(manifest), "bin/tsc"), "--noEmit"];
+  if (process.stderr.isTTY) words.push("--pretty");
+  return new Promise((resolve) => {
+    execFile(process.execPath, words, { maxBuffer: 64 << 20 }, (error, output, errors) =>
+      resolve(error ? output + errors || error.message : ""),
+    );
+  });
+}
+
+async function build(): Promise<void> {
+  // No test must run the file of an earlier build.
+  fs.rmSync(OUTPUT, { force: true });
+  const typeErrors = checkTypes();
+  // Editors on Windows begin a file with a byte order mark.
+  const { name, version } = JSON.parse(
+    fs.readFileSync("package.json", "utf8").replace(/^\ufeff/, ""),
+  );
+  // A module's name has no scope, as in @team/tasks.
+  const bundled = await bundle(String(name).replace(/^@.*\//, ""), String(version));
+
+  // A wrong type is the likelier cause if loading fails too.
+  const loaded = await Promise.resolve()
+    .then(() => snapshot(bundled))
+    .catch((error: unknown) => ({ error }));
+  if (await typeErrors) throw new BuildError((await typeErrors).trimEnd());
+  if ("error" in loaded) throw loaded.error;
+
+  fs.mkdirSync(path.dirname(OUTPUT), { recursive: true });
+  fs.writeFileSync(OUTPUT, loaded.module);
+  // `quorate module dev` also watches the files that lie outside of the project.
+  const sources = bundled.ownFiles.map((file) => path.resolve(file).replaceAll(" ", "\\ "));
+  fs.writeFileSync("target/module.d", `${OUTPUT}: ${sources.join(" ")}\n`);
+
+  const kilobytes = (bytes: number): string => `${Math.round(bytes / 1000)} kB`;
+  const fuel = Math.round((loaded.heapBytes * FUEL_PER_HEAP_BYTE) / 1000) * 1000;
+  console.error(
+    `built ${OUTPUT}: ${kilobytes(loaded.module.length)}. Each call begins by putting back ` +
+      `${kilobytes(loaded.heapBytes)} of variables and code, for about ${fuel} units of fuel`,
+  );
+}
+
+try {
+  await build();
+} catch (error) {
+  if (!(error instanceof BuildError)) throw error;
+  console.error(error.message);
+  process.exitCode = 1;
+}

@@ -1,0 +1,47 @@
+import { host } from "./host.ts";
+
+/** The user for whom a call runs. A job runs for the host itself, whose `id` is 0. */
+export interface Caller {
+  /** The number of the user, which is never reused. Store it instead of the name. */
+  readonly id: bigint;
+  readonly name: string;
+  /** The numbers of the active roles. */
+  readonly roles: readonly bigint[];
+}
+
+/** The facts of a call, which are equal on all frontends. For its time, use `Date`. */
+export interface Context {
+  /** The log sequence number of the command. A query has that of the state which it reads. */
+  readonly lsn: bigint;
+  /** The schema of the stored rows. It is the old one while a migration goes on in steps. */
+  readonly schema: number;
+  readonly caller: Caller;
+  /** Returns the number of the user `'name'@'host'`. */
+  findUser(name: string, host?: string): bigint | undefined;
+  /** Returns the number of a role. */
+  findRole(name: string): bigint | undefined;
+  /** Returns `'name'@'host'` for the number of a user, and the name for that of a role. */
+  nameOf(id: bigint): string | undefined;
+  /** Returns whether the caller has a privilege of `GRANT .. ON SYSTEM`, such as `SECURITY`. */
+  may(privilege: string): boolean;
+  /** Returns the names of the caller's roles that are not active. */
+  inactiveRoles(): string[];
+}
+
+/** One object serves all calls. It asks the runtime, so a call pays only for what it reads. */
+export const context: Context = {
+  get lsn() {
+    return host.lsn();
+  },
+  get schema() {
+    return host.schema();
+  },
+  get caller() {
+    return host.caller();
+  },
+  findUser: (name, from = "%") => host.findUser(name, from),
+  findRole: host.findRole,
+  nameOf: host.nameOf,
+  may: host.may,
+  inactiveRoles: host.inactiveRoles,
+};

@@ -1,0 +1,23 @@
+// The things that a module cannot have, with the reasons. The build refuses them in the author's
+// files. A package may name them, and is stopped when it uses one.
+
+const WAITING = "a call runs from its start to its end while all other commands wait";
+const OUTSIDE =
+  "each frontend runs the same command, and the outside could answer each differently";
+
+const TIMER = `${WAITING}. Use a job for work that comes later`;
+const NETWORK = `${OUTSIDE}. Publish an event, and let a client do that and call back`;
+
+export const ASYNC_REASON = TIMER;
+export const NODE_REASON = `${OUTSIDE}. Keep data in tables, and use packages that need no Node.js`;
+
+/** The global functions and classes. */
+export const REFUSED_GLOBALS: Readonly<Record<string, string>> = {
+  fetch: NETWORK,
+  WebSocket: NETWORK,
+  setTimeout: TIMER,
+  setInterval: TIMER,
+  setImmediate: TIMER,
+  queueMicrotask: TIMER,
+  URL: "its runtime has no parser of URLs. Use a regular expression or a package",
+};

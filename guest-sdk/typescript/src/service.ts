@@ -1,0 +1,225 @@
+import type { Context } from "./context.ts";
+import {
+  type AnyFunction,
+  begin,
+  checkedFunction,
+  type DeclaredService,
+  declared,
+  describedBy,
+  earlierTag,
+  freeTag,
+} from "./declared.ts";
+import { Queue, Topic } from "./events.ts";
+import { type KeyParts, type KeyTuple, namedKey, type TupleKey, tupleKey } from "./keys.ts";
+import {
+  checkDistinct,
+  checkedLabel,
+  checkedName,
+  checkedNumber,
+  checkedSchema,
+  checkOptions,
+} from "./names.ts";
+import { type Cursor, Table, type TableOptions } from "./table.ts";
+import { checkedType, type Fields, type Row, structOf, type Type, t } from "./types.ts";
+
+declare const signature: unique symbol;
+
+const MIB = 2 ** 20;
+
+export interface ServiceOptions {
+  /** The version of the stored rows. It is 1 at first, and rises with each conversion. */
+  readonly schema?: number;
+  /** The old schemas that the host converts or migrates in steps, while the module serves. */
+  readonly serves?: readonly number[];
+  /** Lets every user call the module. Its functions then check `context.caller`. */
+  readonly guarded?: boolean;
+  /** The limits of one call. By default, those are 100 million units of fuel and 64 MiB. */
+  readonly limits?: { readonly fuel?: number; readonly memoryBytes?: number };
+}
+
+/** A declared command or query. Export it, and tests get its types from there. */
+export interface Call<Name extends string, Args, Result> {
+  readonly name: Name;
+  readonly [signature]?: { args: Args; result: Result };
+}
+
+interface Signature<A, R> {
+  /** The arguments. SQL can also give them by position, in this order. */
+  readonly args?: A;
+  readonly result?: Type<R>;
+}
+
+/** A function that must return plain `void` could return anything, which no client would get. */
+type Returned<R> = R | (undefined extends R ? undefined : never);
+
+type Handler<A, R> = (args: Row<A>, context: Context) => NoInfer<Returned<R>>;
+
+type NoFields = Record<never, never>;
+
+/** Declares the parts of a module. Call its methods at the top of a file. */
+export class Service {
+  /**
+   * Declares a table. `tag` is a number up to 254 that no other table or index has. It tells the
+   * table's rows from all others in the store, so keep it in later versions.
+   */
+  table<const K extends KeyParts, R>(
+    tag: number,
+    name: string,
+    options: TableOptions<K, R>,
+  ): Table<K, R> {
+    checkOptions(options, ["key", "row", "visible", "hidden", "renamedFrom"]);
+    const { tables } = declared();
+    const own = checkedName(name, "a table").toLowerCase();
+    checkDistinct([...tables.map((table) => table.name).filter(Boolean), own], "tables");
+    const count = tables.push({
+      name: own,
+      first_name: checkedName(options.renamedFrom ?? name, "a table").toLowerCase(),
+      tag: freeTag(tag),
+      role: options.hidden ? "Hidden" : "Shown",
+      key: namedKey(options.key),
+      row: checkedType(options.row, "the row"),
+      visible: options.visible && checkedFunction(options.visible),
+      indexes: [],
+    });
+    return new Table(count - 1);
+  }
+
+  /** Declares the rows of the table `tag` as an earlier schema has stored them, for a migration. */
+  earlierTable<const K extends KeyParts, R>(
+    tag: number,
+    types: { key: K; row: Type<R> },
+  ): Table<K, R> {
+    checkOptions(types, ["key", "row"]);
+    const count = declared().tables.push({
+      name: "",
+      first_name: "",
+      tag: earlierTag(tag),
+      role: "Earlier",
+      key: namedKey(types.key),
+      row: checkedType(types.row, "the row"),
+      visible: undefined,
+      indexes: [],
+    });
+    return new Table(count - 1);
+  }
+
+  /**
+   * Declares a call that changes rows. It runs on every frontend, and is all or nothing. With
+   * `freesSpace`, it still runs while a disk is nearly full.
+   */
+  command<const Name extends string, const A extends Fields = NoFields, R = void>(
+    name: Name,
+    signature: Signature<A, R> & { readonly freesSpace?: boolean },
+    run: Handler<A, R>,
+  ): Call<Name, Row<A>, R> {
+    checkOptions(signature, ["args", "result", "freesSpace"]);
+    return addCall(name, signature, run, {
+      is_command: true,
+      frees_space: signature.freesSpace ?? false,
+    });
+  }
+
+  /** Declares a call that only reads. It runs on the frontend of its client. */
+  query<const Name extends string, const A extends Fields = NoFields, R = void>(
+    name: Name,
+    signature: Signature<A, R>,
+    run: Handler<A, R>,
+  ): Call<Name, Row<A>, R> {
+    checkOptions(signature, ["args", "result"]);
+    return addCall(name, signature, run, { is_command: false, frees_space: false });
+  }
+
+  /** Declares a kind of live event. */
+  topic<T>(name: string, event: Type<T>): Topic<T> {
+    const { topics } = declared();
+    const topic = { name: checkedLabel(name, "a topic"), doc: "", event: checkedType(event, name) };
+    checkDistinct([...topics.map((other) => other.name), name], "topics");
+    return describedBy(topic, new Topic(topics.push(topic) - 1));
+  }
+
+  /**
+   * Declares a queue of jobs. If `run` throws, its changes are dropped, and it runs again later.
+   */
+  queue<const K extends KeyTuple, P = void>(
+    name: string,
+    types: { readonly key: K; readonly payload?: Type<P> },
+    run: (key: TupleKey<K>, payload: P, context: Context) => void,
+  ): Queue<TupleKey<K>, P> {
+    checkOptions(types, ["key", "payload"]);
+    const { queues } = declared();
+    checkDistinct([...queues.map((other) => other.name), name], "queues");
+    const count = queues.push({
+      name: checkedLabel(name, "a queue"),
+      key: tupleKey(types.key),
+      payload: checkedType(types.payload ?? t.nothing, "the payload"),
+      function: checkedFunction(run),
+    });
+    return new Queue(count - 1);
+  }
+
+  /**
+   * Declares work on the rows of the schemas `from`, which runs after their conversions. The host
+   * calls `step` with the cursor that it has returned, until it returns `null`.
+   */
+  migrate(from: readonly number[], step: (cursor: Cursor, from: number) => Cursor): void {
+    if (declared().migration) throw new TypeError("a service has one migration, for all schemas");
+    declared().migration = {
+      from_schemas: from.map(checkedSchema),
+      function: checkedFunction(step),
+    };
+  }
+
+  /** Declares a check of the rows, in steps. A version is not activated if it finds a problem. */
+  check(step: (cursor: Cursor) => { problems: readonly string[]; next: Cursor }): void {
+    if (declared().check) throw new TypeError("a service has one check");
+    declared().check = checkedFunction(step);
+  }
+}
+
+function addCall<Name extends string>(
+  name: Name,
+  signature: Signature<Fields, unknown>,
+  run: AnyFunction,
+  role: { is_command: boolean; frees_space: boolean },
+): { name: Name } {
+  const { calls } = declared();
+  const call = {
+    ...role,
+    name: checkedName(name, "a call"),
+    doc: "",
+    arguments: structOf(signature.args ?? {}),
+    result: checkedType(signature.result ?? t.nothing, "the result"),
+    function: checkedFunction(run),
+  };
+  calls.push(call);
+  // SQL ignores the case of letters.
+  checkDistinct(
+    calls.map((other) => other.name.toLowerCase()),
+    "calls",
+  );
+  return describedBy(call, { name });
+}
+
+/** Begins the one service of a module. Its name and version are those of `package.json`. */
+export function service(options: ServiceOptions = {}): Service {
+  checkOptions(options, ["schema", "serves", "guarded", "limits"]);
+  const { schema = 1, serves = [], guarded = false, limits = {} } = options;
+  checkOptions(limits, ["fuel", "memoryBytes"]);
+  const { fuel, memoryBytes } = limits;
+  const declaration: DeclaredService = {
+    doc: "",
+    schema: checkedSchema(schema),
+    serves: serves.map(checkedSchema),
+    guarded,
+    fuel,
+    memory_bytes:
+      memoryBytes && checkedNumber(memoryBytes, 4 * MIB, 256 * MIB, "limits.memoryBytes"),
+    calls: [],
+    tables: [],
+    topics: [],
+    queues: [],
+    conversions: [],
+  };
+  begin(declaration);
+  return describedBy(declaration, new Service());
+}

@@ -1,0 +1,309 @@
+// Runs the built module without a cluster, in any test runner. Tests import it as
+// "#quorate/testing".
+
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import type { Call } from "../src/service.ts";
+import { Reader, Writer } from "./bytes.ts";
+import { columnsOf, type Description, descriptionOf, jsonOf, typedValue } from "./description.ts";
+import { Instance, Refusal, type Surroundings, type User } from "./instance.ts";
+import { bytesOf, MemoryStore } from "./store.ts";
+
+export type { User };
+
+const BUILT = new URL("../../target/module.core.wasm", import.meta.url);
+/** The number of jobs or of steps after which a loop counts as endless. */
+const STEPS_MAX = 100_000;
+const INDEX_STEP_ROWS = 256;
+
+const HOST: User = { id: 0n, name: "", roles: [], privileges: "all" };
+const ROOT: User = { id: 1n, name: "root", roles: [], privileges: "all" };
+
+/** The error that a client of HTTP would get. */
+export class CallError extends Error {
+  readonly status: number;
+  /** The name of the error, such as `NOT_FOUND`. It is `APPLICATION` for a code of your own. */
+  readonly error: string;
+  readonly code: number;
+
+  constructor(status: number, body: { error: string; code: number; message: string }) {
+    super(body.message);
+    this.name = "CallError";
+    this.status = status;
+    this.error = body.error;
+    this.code = body.code;
+  }
+}
+
+export interface LiveEvent {
+  topic: string;
+  data: unknown;
+  /** The users and roles that get the event. Without it, all users of the module do. */
+  to?: bigint[];
+}
+
+/** A value of SELECT. A number is a bigint only if a `number` would round it. */
+export type Cell = null | number | bigint | string | Uint8Array;
+
+/** The calls that a file exports, by their names. */
+type Calls<Exports> = {
+  [Name in keyof Exports as Exports[Name] extends Call<infer Own, unknown, unknown>
+    ? Own
+    : never]: Exports[Name];
+};
+
+/** A client may leave out each argument that can be `null`. */
+type Sent<Args> = {
+  [Name in keyof Args as null extends Args[Name] ? never : Name]: Args[Name];
+} & Partial<Args>;
+
+type ArgsOf<C> =
+  C extends Call<string, infer Args, unknown>
+    ? object extends Sent<Args>
+      ? [Sent<Args>?]
+      : [Sent<Args>]
+    : never;
+
+type ResultOf<C> = C extends Call<string, unknown, infer Result> ? Result : never;
+
+/** The exports of a service whose types a test does not import. */
+interface AnyCalls {
+  call: Call<string, Record<string, unknown>, unknown>;
+}
+
+function readCell(input: Reader): Cell {
+  const narrowed = (number: bigint): Cell =>
+    Number.isSafeInteger(Number(number)) ? Number(number) : number;
+  const tag = input.byte();
+  if (tag === 0) return null;
+  if (tag === 1) return narrowed(input.signed());
+  if (tag === 2) return narrowed(input.unsigned());
+  return tag === 4 ? input.text() : input.bytes();
+}
+
+/** Reads the status and the JSON of an answer in HTTP. */
+function readAnswer(input: Reader): [number, unknown] {
+  const status = Number(input.unsigned());
+  input.list(() => [input.text(), input.text()]);
+  const parts = input.list(() => (input.byte() === 0 ? input.text() : ""));
+  return [status, JSON.parse(parts.join(""))];
+}
+
+/**
+ * A module with its rows and jobs, in memory. `Exports` is `typeof import("./service.ts")`, from
+ * which `call` gets its types. The harness counts no fuel.
+ */
+export class Harness<Exports = AnyCalls> {
+  /** The time of the next call. It moves only if a test sets it, or calls `advance`. */
+  now: Date = new Date("2030-01-01T00:00:00Z");
+  /** The user of the next call. At first it is root, who has all privileges. */
+  caller: User = ROOT;
+  /** The live events so far. */
+  readonly events: LiveEvent[] = [];
+  /** The lines that the module has written with `console`. They also go to the test's console. */
+  readonly logs: string[] = [];
+
+  #module: WebAssembly.Module;
+  #description: Description;
+  #schema: number;
+  #lsn = 0n;
+  #seeds = 0;
+  readonly #store = new MemoryStore();
+  readonly #accounts = new Map([["'root'@'%'", ROOT.id]]);
+
+  /** Loads the module that `npm run build` has written, or a copy of an earlier one. */
+  constructor(file: string | URL = BUILT) {
+    [this.#module, this.#description] = load(file);
+    this.#schema = this.#description.schema;
+  }
+
+  /** Returns the user with this name, who has these roles and privileges from now on. */
+  user(
+    name: string,
+    rights: { roles?: readonly string[]; privileges?: readonly string[] } = {},
+  ): User {
+    const id = this.#numberOf(`'${name}'@'%'`);
+    const roles = (rights.roles ?? []).map((role) => this.#numberOf(role));
+    return {
+      id,
+      name,
+      roles: roles.sort((one, other) => Number(one - other)),
+      privileges: rights.privileges ?? [],
+    };
+  }
+
+  /** Makes a call as a client would, and returns its result. Throws a `CallError` if it fails. */
+  call<Name extends keyof Calls<Exports> & string>(
+    name: Name,
+    ...[args]: ArgsOf<Calls<Exports>[Name]>
+  ): ResultOf<Calls<Exports>[Name]> {
+    const request = new Writer()
+      .text("POST")
+      .text(`/${name}`)
+      .text("")
+      .unsigned(0)
+      .text(jsonOf(args ?? {}));
+    const { isCommand, bytes } = this.#run(this.caller, (it) => it.evaluate(request.finish()));
+    if (isCommand) this.#lsn++;
+    const reply = new Reader(isCommand ? this.#run(this.caller, (it) => it.apply(bytes)) : bytes);
+
+    // The version of the reply and the kind of its body come first.
+    reply.raw(2);
+    const { calls, types } = this.#description;
+    const result = calls.find((call) => call.name === name)?.result ?? 0;
+    return typedValue(readAnswer(reply)[1], result, types) as ResultOf<Calls<Exports>[Name]>;
+  }
+
+  /** Returns the rows that `SELECT *` shows the caller, in the order of their keys. */
+  select(table: string): Record<string, Cell>[] {
+    const { tables, types } = this.#description;
+    const found = tables.find(({ name }) => name === table.toLowerCase());
+    const columns = found ? columnsOf(found, types) : [];
+    const pages = this.#pages((it, cursor) => it.scan(table.toLowerCase(), cursor));
+    const [input, rows] = [new Reader(Buffer.concat(pages)), [] as Record<string, Cell>[]];
+    while (!input.isDone) rows.push(Object.fromEntries(columns.map((it) => [it, readCell(input)])));
+    return rows;
+  }
+
+  /** Lets time pass, and runs each job at its time. Returns their number. A failed job throws. */
+  advance(milliseconds: number): number {
+    const end = this.now.getTime() + milliseconds;
+    for (let count = 0; count < STEPS_MAX; count++) {
+      const due = [...this.#store.jobs].filter(([, job]) => job.dueUs <= end * 1000);
+      due.sort(
+        ([key, job], [otherKey, other]) =>
+          Number(job.dueUs - other.dueUs) || (key < otherKey ? -1 : 1),
+      );
+      if (!due[0]) {
+        this.now = new Date(end);
+        return count;
+      }
+
+      const [key, { dueUs, payload }] = due[0];
+      this.now = new Date(Math.max(this.now.getTime(), Number(dueUs / 1000n)));
+      this.#lsn++;
+      this.#run(HOST, (instance) => {
+        this.#store.setJob(key, undefined);
+        instance.runJob(bytesOf(key), payload);
+      });
+    }
+    throw new Error(`${STEPS_MAX} jobs have run, and more are due; does a job add itself for now?`);
+  }
+
+  /**
+   * Replaces the module by another version, by default the built one, and returns this harness. The
+   * rows are converted and migrated, the indexes are built, and the checks run. Only a cluster
+   * compares the types of the two versions.
+   */
+  upgrade<NewExports = Exports>(file: string | URL = BUILT): Harness<NewExports> {
+    const indexTags = (): number[] =>
+      this.#description.tables.flatMap((it) => it.indexes.map(({ tag }) => tag));
+    for (const tag of indexTags()) {
+      const [low, high] = [String.fromCharCode(tag), String.fromCharCode(tag + 1)];
+      for (const key of this.#store.keys(low, high, false, Infinity)[0])
+        this.#store.set(key, undefined);
+    }
+    [this.#module, this.#description] = load(file);
+
+    const [from, { schema }] = [this.#schema, this.#description];
+    if (from !== schema) this.#pages((it, cursor) => [null, it.migrate(from, cursor)]);
+    this.#schema = schema;
+    for (const tag of indexTags()) {
+      const step = (cursor: Uint8Array | undefined): Uint8Array =>
+        new Writer().byte(tag).optionalBytes(cursor).unsigned(INDEX_STEP_ROWS).finish();
+      this.#pages((it, cursor) => [null, it.migrate(schema, step(cursor))]);
+    }
+
+    const problems = this.check();
+    if (problems.length > 0) throw new Error(`the check has found: ${problems.join("; ")}`);
+    return this as unknown as Harness<NewExports>;
+  }
+
+  /**
+   * Compares the tables with their indexes, runs the service's own check, and returns the problems.
+   */
+  check(): string[] {
+    return this.#pages((it, cursor) => it.check(cursor)).flatMap((page) => {
+      const input = new Reader(page);
+      return input.list(() => {
+        // The severity and the key come first.
+        input.byte();
+        input.bytes();
+        return input.text();
+      });
+    });
+  }
+
+  #numberOf(account: string): bigint {
+    const id = this.#accounts.get(account) ?? BigInt(this.#accounts.size + 1);
+    this.#accounts.set(account, id);
+    return id;
+  }
+
+  #pages<T>(
+    read: (instance: Instance, cursor: Uint8Array | undefined) => [T, Uint8Array | undefined],
+  ): T[] {
+    const pages: T[] = [];
+    let cursor: Uint8Array | undefined;
+    do {
+      if (pages.length === STEPS_MAX) throw new Error(`no end after ${STEPS_MAX} steps`);
+      const [page, next] = this.#run(this.caller, (instance) => read(instance, cursor));
+      pages.push(page);
+      cursor = next;
+    } while (cursor);
+    return pages;
+  }
+
+  /** Runs one call in a new instance. If it fails, its changes and events are dropped. */
+  #run<T>(caller: User, call: (instance: Instance) => T): T {
+    const events: LiveEvent[] = [];
+    const around: Surroundings = {
+      store: this.#store,
+      lsn: this.#lsn,
+      timeUs: BigInt(this.now.getTime()) * 1000n,
+      schema: this.#schema,
+      seed: createHash("sha256")
+        .update(String(this.#seeds++))
+        .digest(),
+      caller,
+      accounts: this.#accounts,
+      emit: (topic, body) => events.push(this.#eventOf(topic, new Reader(body))),
+      trace: (line) => {
+        this.logs.push(line);
+        console.log(line);
+      },
+    };
+    try {
+      const result = this.#store.transaction(() => call(new Instance(this.#module, around)));
+      this.events.push(...events);
+      return result;
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      const [status, body] = readAnswer(
+        new Reader(new Instance(this.#module, around).httpFailure(error)),
+      );
+      const failed = new CallError(status, body as ConstructorParameters<typeof CallError>[1]);
+      // The host, and not the module, gives an abort its status.
+      throw failed.error === "MODULE_ABORTED" ? Object.assign(failed, { status: 500 }) : failed;
+    }
+  }
+
+  #eventOf(topic: string, body: Reader): LiveEvent {
+    const { topics, types } = this.#description;
+    // The version of the body comes first.
+    body.byte();
+    const to = body.byte() === 1 ? body.list(() => body.unsigned()) : undefined;
+    const type = topics.find(({ name }) => name === topic)?.event ?? 0;
+    return { topic, data: typedValue(JSON.parse(body.text()), type, types), ...(to && { to }) };
+  }
+}
+
+function load(file: string | URL): [WebAssembly.Module, Description] {
+  if (file === BUILT && !fs.existsSync(file)) {
+    throw new Error(
+      "the module is not built; `npm test` builds it first, and so does `npm run build`",
+    );
+  }
+  const module = new WebAssembly.Module(fs.readFileSync(file));
+  return [module, descriptionOf(module)];
+}

@@ -1,0 +1,234 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { Harness } from "#quorate/testing";
+import type * as service from "./service.ts";
+
+const probe = () => new Harness<typeof service>();
+const run = (code: string) => probe().call("run", { code });
+const aborts = (call: () => unknown, message: RegExp) =>
+  assert.throws(call, { status: 500, error: "MODULE_ABORTED", message });
+
+/** Returns the number of the line of the service that has a text. */
+function lineOf(text: string) {
+  return (
+    readFileSync("src/service.ts", "utf8")
+      .split("\n")
+      .findIndex((line) => line.includes(text)) + 1
+  );
+}
+
+test("integers are exact at both ends of their ranges, and text stays as it is", () => {
+  const text = "\0\"'\\ä😀\u2028";
+  for (const wide of [
+    { signed: -(2n ** 63n), unsigned: 0n, widest: 0n, small: 0, text: "" },
+    { signed: 2n ** 63n - 1n, unsigned: 2n ** 64n - 1n, widest: 2n ** 128n - 1n, small: 255, text },
+    { signed: -(2n ** 53n) - 1n, unsigned: 2n ** 53n + 1n, widest: 2n ** 64n, small: 1, text },
+  ]) {
+    assert.deepEqual(probe().call("keep", { wide }), wide);
+  }
+});
+
+test("a value that does not fit its type is never stored, and the error names its field", () => {
+  const wrong = {
+    signed: ["2n ** 63n", "-(2n ** 63n) - 1n", "1", "undefined"],
+    unsigned: ["-1n", "2n ** 64n", "2n ** 64n + 1n", "'1'"],
+    widest: ["-1n", "2n ** 128n", "1"],
+    small: ["256", "-1", "1.5", "NaN", "Infinity", "1n", "null"],
+    text: ["'\\ud800'", "7", "{}"],
+  };
+  for (const [field, codes] of Object.entries(wrong)) {
+    const message = new RegExp(
+      `service.ts:${lineOf("[field]:")}:\nTypeError: the row.${field} must be`,
+    );
+    for (const code of codes) aborts(() => probe().call("force", { field, code }), message);
+  }
+});
+
+test("an exception shows the files and lines of its author, and none of the SDK", () => {
+  const expected = [
+    "the module aborted: panicked at src/helper.ts:2:",
+    "RangeError: on purpose",
+    "    at fail (src/helper.ts:2)",
+    `    at <anonymous> (src/service.ts:${lineOf('"on purpose"')})`,
+  ];
+  assert.throws(() => probe().call("crash"), { message: expected.join("\n") });
+  aborts(() => run("(() => { throw 7 })()"), /has thrown '7'; throw an Error/);
+  aborts(() => run("(function deeper() { deeper() })()"), /RangeError: Maximum call stack/);
+});
+
+test("a failure has its status, and leaves no row, event or job", () => {
+  const statuses = {
+    ...{
+      ALREADY_EXISTS: 409,
+      BUSY: 503,
+      CONFLICT: 409,
+      DENIED: 403,
+      DUPLICATE: 409,
+      INVALID_ARGUMENT: 400,
+    },
+    ...{
+      NOT_EMPTY: 400,
+      NOT_FOUND: 404,
+      OUT_OF_RANGE: 400,
+      TOO_LARGE: 413,
+      TOO_LONG: 400,
+      UNSUPPORTED: 501,
+    },
+  };
+  const app = probe();
+  for (const [name, status] of Object.entries(statuses)) {
+    assert.throws(() => app.call("refuse", { name }), { error: name, status, message: "no" });
+  }
+  assert.throws(() => app.call("refuse", { name: "own" }), { error: "APPLICATION", code: 6001 });
+  aborts(() => app.call("refuse", { name: "NO_SUCH_NAME" }), /Failure: no/);
+  assert.deepEqual([app.select("numbers"), app.events, app.advance(1000)], [[], [], 0]);
+});
+
+test("what a module cannot have is refused with the reason, whatever the script catches", () => {
+  const caught = (code: string) => `(() => { try { ${code} } catch {} })()`;
+  aborts(() => run(caught("fetch('x')")), /cannot use fetch: each frontend/);
+  aborts(() => run(caught("setTimeout(() => {})")), /cannot use setTimeout: .* Use a job/);
+  aborts(() => run(caught("new URL('x')")), /cannot use URL/);
+  aborts(() => run("void Promise.resolve().then(() => {})"), /cannot use async or a Promise/);
+  aborts(() => run("probe.topic('late', t.u8)"), /at the top of a file, and not in a call/);
+  aborts(() => probe().call("write"), /the query 'write' cannot use writes/);
+});
+
+test("a call that runs out of memory names the limit, whatever the script catches", () => {
+  const growing =
+    "(() => { const all = []; for (;;) try { all.push(new Uint8Array(1e6)) } catch {} })()";
+  for (const code of [growing, "new Uint8Array(1e8)", "'x'.repeat(1e8).split('')"]) {
+    assert.throws(() => run(code), { status: 413, message: /out of memory: .* 64 MiB/ });
+  }
+  assert.equal(run("new Uint8Array(4e7).length"), "40000000");
+});
+
+test("the usual globals work", () => {
+  assert.equal(run("new TextEncoder().encode('ä\\ud800')"), "195,164,239,191,189");
+  assert.equal(
+    run("new TextDecoder().decode(Uint8Array.of(9, 239, 187, 191, 97, 255).subarray(1))"),
+    "a\ufffd",
+  );
+  aborts(
+    () => run("new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.of(255))"),
+    /UTF-8/,
+  );
+  const clone = `(() => {
+    const one = { map: new Map([[1n, new Date(5)]]), set: new Set([/a/g]) };
+    one.self = one;
+    const copy = structuredClone(one);
+    return [copy !== one, copy.self === copy, +copy.map.get(1n), [...copy.set][0].flags];
+  })()`;
+  assert.equal(run(clone), "true,true,5,g");
+
+  const app = probe();
+  app.call("run", {
+    code: "console.log('a', 1n, { b: ['c', null], d: new Set([1]) }, new Error('e'))",
+  });
+  assert.deepEqual(app.logs, ['a 1n { b: ["c", null], d: [1] } Error: e']);
+});
+
+test("chance differs within a call and between calls, and covers its range", () => {
+  const app = probe();
+  const [first, second] = [app.call("chance"), app.call("chance")];
+  assert.equal(new Set([...first, ...second]).size, 404);
+  assert.match(
+    first[0] ?? "",
+    /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,
+  );
+  const quarters = new Set(first.slice(2).map((number) => Math.floor(Number(number) * 4)));
+  assert.deepEqual([...quarters].sort(), [0, 1, 2, 3]);
+});
+
+test("an index cannot be damaged by a function with a state, or through an earlier table", () => {
+  aborts(() => run("tags.put(1, 'a')"), /index 6 has given one row two values/);
+  aborts(() => run("earlier.delete(1)"), /the command 'run' cannot use an earlierTable/);
+});
+
+test("a name in a map is only a name", () => {
+  const map = { "Ã©": 1, é: 2, "": 3, "07": 4, "7": 5 };
+  assert.deepEqual(probe().call("echo", { map }), map);
+  const found = probe().call("names", { map: JSON.parse('{"__proto__": 1}') });
+  assert.deepEqual(Object.entries(found), [
+    ["__proto__", true],
+    ["constructor", false],
+    ["toString", false],
+  ]);
+});
+
+test("a range has its bounds, from either end and across pages", () => {
+  const app = probe();
+  app.call("fill", { count: 100 });
+  const ids = (from: number, to: number) =>
+    Array.from({ length: to - from + 1 }, (_, at) => from + at);
+  for (const group of [0, 255]) {
+    assert.deepEqual(app.call("between", { group, reverse: false }), ids(-2, 97));
+    const bounds = { group, after: { group, id: -2 }, upTo: { group, id: 60 } };
+    assert.deepEqual(app.call("between", { ...bounds, reverse: true }), ids(-1, 60).reverse());
+    assert.deepEqual(
+      app.call("between", { ...bounds, after: { group, id: 70 }, reverse: false }),
+      [],
+    );
+  }
+  assert.equal(app.call("run", { code: "byValue.keys({ gte: 5, lt: 7 }).toArray().length" }), "6");
+  assert.equal(app.call("run", { code: "[numbers.clear(), byValue.first(5)]" }), "300,");
+});
+
+test("a range that would silently be wider than it reads is an error", () => {
+  aborts(() => run("[...byValue.keys({ eq: undefined })]"), /eq must be a whole number/);
+  aborts(() => run("[...numbers.keys({ eq: { id: 1 } })]"), /eq.group must be/);
+  aborts(() => run("[...numbers.keys({ eq: { group: 1, id: undefined } })]"), /eq.id must be/);
+  aborts(() => run("[...numbers.keys({ group: 1 })]"), /a range has no 'group'/);
+});
+
+test("a loop sees the changes ahead of it, and a loop over an index meets no row twice", () => {
+  const app = probe();
+  app.call("fill", { count: 5 });
+  assert.deepEqual(app.call("thin"), [0, 1000, 2000]);
+
+  const values = () => app.select("numbers").map((row) => Number(row.value));
+  const before = values();
+  app.call("raise");
+  assert.deepEqual(
+    values(),
+    before.map((value) => value + 1),
+  );
+  assert.deepEqual(app.check(), []);
+});
+
+test("jobs run in the order of their times, at those times, and for the host", () => {
+  const app = probe();
+  for (const [key, ms] of [
+    ["a", 9000],
+    ["b", 2000],
+    ["c", 1000],
+    ["a", 3000],
+    ["c", null],
+  ] as const) {
+    app.call("schedule", { key, ms });
+  }
+  assert.deepEqual([app.advance(1999), app.advance(60_000)], [0, 2]);
+  const expected = ["b at 2030-01-01T00:00:02.000Z for 0", "a at 2030-01-01T00:00:03.000Z for 0"];
+  assert.deepEqual(
+    app.events.map((event) => event.data),
+    expected,
+  );
+});
+
+test("a call knows its caller, and SELECT does not know a hidden table", () => {
+  const app = probe();
+  app.caller = app.user("ann", { roles: ["clerks"] });
+  assert.deepEqual(app.call("who"), ["ann", "clerks", "true", "false"]);
+  assert.throws(() => app.select("wides"), { error: "NO_SUCH_TABLE" });
+});
+
+test("tsc and the module both refuse a wrong call", () => {
+  const app = probe();
+  // @ts-expect-error: the argument has another type
+  assert.throws(() => app.call("fill", { count: "many" }), { error: "INVALID_ARGUMENT" });
+  // @ts-expect-error: the argument is missing
+  assert.throws(() => app.call("fill"), { message: "the argument 'count' is missing" });
+  // @ts-expect-error: there is no such call
+  assert.throws(() => app.call("filll"), { status: 404 });
+});
