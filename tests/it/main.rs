@@ -120,6 +120,8 @@ mod traps;
 mod trino;
 mod trips;
 mod turns;
+mod typescript;
+mod typescript_twins;
 mod vending;
 mod verify;
 mod visible;

@@ -11,6 +11,7 @@ pub mod etcd;
 pub mod idle;
 pub mod java;
 pub mod lake;
+mod languages;
 pub mod load;
 pub mod machine;
 pub mod peers;

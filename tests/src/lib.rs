@@ -4,6 +4,7 @@
 pub use quorate_harness::*;
 pub use quorate_sim as sim;
 
+pub mod applier;
 pub mod bench;
 pub mod endurance;
 pub mod prove;

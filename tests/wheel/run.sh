@@ -19,6 +19,8 @@ echo 'making the wheel'
 # The wheel gets the machine code that the tests have beside the program, instead of compiling it again.
 QUORATE_WHEEL=$(QUORATE_COMPILED_MODULES=${program%/*}/compiled-modules "$root/xtask/wheel.sh" \
     --draft "$program" "$work")
+# The new home below has no settings of npm, which may name a mirror of its registry.
+export QUORATE_NPM_SETTINGS=${npm_config_userconfig:-$HOME/.npmrc}
 export QUORATE_DBT QUORATE_NODE QUORATE_WHEEL QUORATE_CACHE=${clients%/*}
 
 "$python" -m venv environment

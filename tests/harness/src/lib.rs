@@ -20,6 +20,7 @@ mod process;
 mod program;
 mod provider;
 mod server;
+pub mod typescript;
 mod wait;
 pub mod writes;
 
@@ -60,6 +61,10 @@ pub mod modules {
     pub const SEATS_2: &str = env!("MODULE_SEATS_2_0_0");
     /// The service of the benchmark, which moves money between accounts.
     pub const BANK: &str = env!("MODULE_BANK");
+    /// A service with each feature of `#[service]`, version 2.0.0. It has a twin in TypeScript.
+    pub const DEPOT: &str = env!("MODULE_DEPOT");
+    /// Its predecessor, whose rows it converts and migrates.
+    pub const DEPOT_1: &str = env!("MODULE_DEPOT_1_0_0");
     /// A module that misbehaves on request.
     pub const FAULTY: &str = env!("MODULE_FAULTY");
     /// The same module with another schema.

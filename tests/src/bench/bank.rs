@@ -46,6 +46,8 @@ pub struct Bank {
 pub struct Entrance<'a> {
     bank: &'a Bank,
     protocol: Protocol,
+    /// The name in the report.
+    pub name: &'static str,
 }
 
 impl Bank {
@@ -54,13 +56,23 @@ impl Bank {
     /// # Errors
     /// If the cluster does not form, or an account cannot be opened.
     pub async fn start(dir: PathBuf, placement: Placement, accounts: u32) -> Result<Self> {
+        Self::start_with(modules::BANK.to_owned(), dir, placement, accounts).await
+    }
+
+    /// Works as [`start`](Self::start), with another component that has the calls of the bank.
+    pub(super) async fn start_with(
+        component: String,
+        dir: PathBuf,
+        placement: Placement,
+        accounts: u32,
+    ) -> Result<Self> {
         ensure!(accounts >= 2, "a transfer needs two accounts");
         let start = move || {
-            let first_module = (placement == Placement::Alone).then_some(modules::BANK);
+            let first_module = (placement == Placement::Alone).then_some(&*component);
             let cluster = Cluster::start_in(&dir, 3, first_module);
             let leader = cluster.leader(0);
             if placement == Placement::Beside {
-                activate_beside(&cluster.frontends[leader]);
+                activate_beside(&cluster.frontends[leader], &component);
             }
             let bank = Self { cluster, leader, placement, accounts };
             bank.open_accounts()?;
@@ -72,7 +84,7 @@ impl Bank {
 
     /// Returns the cluster as a system whose clients use this protocol.
     pub fn by(&self, protocol: Protocol) -> Entrance<'_> {
-        Entrance { bank: self, protocol }
+        Entrance { bank: self, protocol, name: protocol.name(self.placement) }
     }
 
     /// Checks that the transfers have neither created nor lost money. No load may run meanwhile.
@@ -124,16 +136,16 @@ impl Bank {
     }
 }
 
-fn activate_beside(frontend: &Frontend) {
+fn activate_beside(frontend: &Frontend, component: &str) {
     let root = frontend.mariadb();
-    root.ok(&format!("INSTALL MODULE FROM '{}'", modules::BANK));
+    root.ok(&format!("INSTALL MODULE FROM '{component}'"));
     let activation = format!("ACTIVATE MODULE '{MODULE}@1.0.0' BESIDE");
     eventually("all voters have acknowledged the bank", || root.run(&activation).ok());
 }
 
 impl System for Entrance<'_> {
     fn name(&self) -> &'static str {
-        self.protocol.name(self.bank.placement)
+        self.name
     }
 
     fn processes(&self) -> Vec<u32> {

@@ -18,7 +18,7 @@ use super::machine::Machine;
 use super::quorate::{Quorate, Stage, Way, stages};
 use super::report::{self, Figures};
 use super::threads::{self, Work};
-use super::{CLIENTS_PER_CONNECTION, KEYS, Operation, System, VALUE_BYTES};
+use super::{CLIENTS_PER_CONNECTION, KEYS, Operation, System, VALUE_BYTES, languages};
 use crate::prove;
 
 /// Number of clients that create tables.
@@ -54,6 +54,8 @@ pub enum Workload {
     Bank,
     /// The catalog's CREATE TABLE.
     Ddl,
+    /// Transfers of the bank in TypeScript, compared with those in Rust.
+    Typescript,
 }
 
 /// Options of the comparison.
@@ -156,6 +158,7 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
         match workload {
             Workload::Kv => results.measure_keys(dir, options, &peers).await?,
             Workload::Bank => results.measure_transfers(dir, options, &peers).await?,
+            Workload::Typescript => results.measure_languages(dir, options).await?,
             Workload::Ddl => results.measure_tables(dir, options, &peers).await?,
         }
     }
@@ -219,6 +222,35 @@ impl Results {
         beside.check_sum().context("the bank beside the catalog")?;
         println!("the sum of the {accounts} accounts is unchanged in both clusters");
         Ok(())
+    }
+
+    /// Measures the fuel and the rate of transfers in both languages, over each protocol.
+    async fn measure_languages(&mut self, dir: &Path, options: &Options) -> Result<()> {
+        let (mut banks, mut fuels) = (Vec::new(), Vec::new());
+        for (language, component) in languages::components(dir) {
+            let (line, fuel) = languages::cost(language, &component)?;
+            println!("{line}");
+            fuels.push(fuel as f64);
+            let (folder, accounts) = (dir.join(language), options.accounts);
+            banks.push((
+                language,
+                Bank::start_with(component, folder, Placement::Alone, accounts).await?,
+            ));
+        }
+        println!("TypeScript takes {:.2} times the fuel of Rust", fuels[1] / fuels[0]);
+
+        for protocol in &options.protocols {
+            let [rust, typescript] = [&banks[0], &banks[1]].map(|(language, bank)| {
+                let mut entrance = bank.by(*protocol);
+                entrance.name = language;
+                entrance
+            });
+            for clients in &options.clients {
+                let (name, load) = (protocol.name(Placement::Alone), (Operation::Put, *clients));
+                self.compare(name, load, options.rounds, (&[&typescript], &[&rust])).await?;
+            }
+        }
+        banks.iter().try_for_each(|(language, bank)| bank.check_sum().context(*language))
     }
 
     /// Measures `CREATE DATABASE` while the highest number of clients makes transfers.
