@@ -228,13 +228,12 @@ impl Found {
             const _: () = {
                 use ::quorate_guest::{self as __sdk, service as __service};
 
-                const __SERVICE: __service::Dispatcher<__service::Call> = __service::Service {
+                const __SERVICE: __service::Service = __service::Service {
                     doc: #doc,
                     calls: &[#(#calls),*],
                     topics: |_types| ::std::vec![#(#topics),*],
                     relations: || ::std::vec![#(#relations),*],
-                }
-                .dispatcher();
+                };
 
                 fn __declarations() -> __service::Declarations {
                     #declarations

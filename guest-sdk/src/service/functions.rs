@@ -1,14 +1,16 @@
 //! The commands and queries of a service in Rust, as the attribute `service` lists them.
 
 use quorate_wire::api::{self, Field, Shape};
-use quorate_wire::{DecodeError, Failure, HttpAnswer, Reply, Writer};
+use quorate_wire::{
+    Api, Constraint, DecodeError, Description, Failure, HttpAnswer, RelationName, Reply, Writer,
+};
 
 use super::StoredFields;
-use super::calls::{Answered, AnyCall, Dispatcher, Form};
+use super::calls::{Answered, AnyCall, Dispatcher, Form, Invocation};
 use super::data::{Data, Types, field};
 use super::json::{Json, Members, Mismatch};
 use super::relation::AnyRelation;
-use crate::machine::Context;
+use crate::machine::{CheckPage, Context, Evaluation, RelationPage, Request};
 use crate::store::{ReadStore, WriteStore};
 
 /// The declarations of a `mod` with the attribute `service`.
@@ -50,10 +52,57 @@ pub enum Run {
     },
 }
 
+/// Release 0.4.0 has promised these methods.
 impl Service {
-    pub const fn dispatcher(self) -> Dispatcher<Call> {
-        let Self { doc, calls, topics, relations } = self;
+    const fn dispatcher(&self) -> Dispatcher<Call> {
+        let Self { doc, calls, topics, relations } = *self;
         Dispatcher { doc, calls, topics, relations }
+    }
+
+    pub fn describe(&self, description: Description) -> Description {
+        self.dispatcher().describe(description)
+    }
+
+    pub fn api(&self) -> Api {
+        self.dispatcher().api()
+    }
+
+    pub fn evaluate(
+        &self,
+        context: &Context,
+        store: &dyn ReadStore,
+        request: Request<'_>,
+    ) -> Result<Evaluation<Invocation>, Failure> {
+        self.dispatcher().evaluate(context, store, request)
+    }
+
+    pub fn apply(
+        &self,
+        context: &Context,
+        store: &mut dyn WriteStore,
+        command: Invocation,
+    ) -> Answered {
+        self.dispatcher().apply(context, store, command)
+    }
+
+    pub fn scan(
+        &self,
+        context: &Context,
+        store: &dyn ReadStore,
+        name: &RelationName,
+        constraints: &[Constraint],
+        cursor: Option<&[u8]>,
+    ) -> Result<RelationPage, Failure> {
+        self.dispatcher().scan(context, store, name, constraints, cursor)
+    }
+
+    pub fn check(
+        &self,
+        store: &dyn ReadStore,
+        cursor: Option<&[u8]>,
+        own: impl FnOnce(&dyn ReadStore, Option<&[u8]>) -> Result<CheckPage, Failure>,
+    ) -> Result<CheckPage, Failure> {
+        self.dispatcher().check(store, cursor, own)
     }
 }
 

@@ -60,7 +60,6 @@ struct Moved {
     count: i64,
 }
 
-const SHORT: ErrorCode = ErrorCode::new(6001, "22000");
 const PAGE_ROWS: usize = 20;
 
 /// Keeps goods and their orders.
@@ -133,7 +132,10 @@ pub mod depot {
         source.count -= count;
         STOCK.put(store, &(from, item.clone()), &source);
         if source.count < 0 {
-            return Err(Failure::of(SHORT, format!("{} pieces are missing", -source.count)));
+            return Err(Failure::of(
+                errors::OUT_OF_RANGE,
+                format!("{} pieces are missing", -source.count),
+            ));
         }
         let mut target = stock_of(store, to, &item)?;
         target.count += count;

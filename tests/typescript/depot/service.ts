@@ -48,7 +48,6 @@ const Order = t.struct("Order", {
   parcel: Parcel,
 });
 
-const SHORT = { number: 6001, sqlstate: "22000" };
 const PAGE_ROWS = 20;
 
 const stock = depot.table(1, "stock", {
@@ -113,7 +112,7 @@ export const shift = depot.command(
     const source = stockOf(from, item);
     source.count -= count;
     stock.put({ aisle: from, item }, source);
-    if (source.count < 0n) throw new Failure(SHORT, `${-source.count} pieces are missing`);
+    if (source.count < 0n) throw new Failure("OUT_OF_RANGE", `${-source.count} pieces are missing`);
     const target = stockOf(to, item);
     target.count += count;
     stock.put({ aisle: to, item }, target);

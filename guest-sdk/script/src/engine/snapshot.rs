@@ -79,8 +79,8 @@ impl Snapshot {
     }
 }
 
-/// Defines a function that copies vectors, for a quarter of the fuel of `memory.copy`. As a function
-/// of its own it gets constant offsets, which need no instructions.
+/// Defines a function that copies vectors, for a quarter of the fuel of `memory.copy`. As a
+/// function of its own it gets constant offsets, which need no instructions.
 macro_rules! copying {
     ($function:ident, $bytes:ident: $($at:literal)*) => {
         #[target_feature(enable = "simd128")]
