@@ -38,6 +38,17 @@ fn the_tests_of_the_sdk_pass() {
 }
 
 #[test]
+fn the_harness_upgrades_from_an_earlier_build() {
+    let dir = crate::folder();
+    let project = TypeScriptProject::of_sources(&dir.path().join("depot"), "depot");
+    project.edit("sdk/build/bundle.ts", SERVICE, "src/first.ts");
+    project.npm("build").expect(0, &[]);
+    fs::rename(project.folder.join(CORE), project.folder.join("first.wasm")).expect("it is built");
+    project.edit("sdk/build/bundle.ts", "src/first.ts", SERVICE);
+    project.npm("test").expect(0, &["pass 3", "fail 0"]);
+}
+
+#[test]
 fn pure_packages_work() {
     let dir = crate::folder();
     let project = TypeScriptProject::of_sources(&dir.path().join("packages"), "packages");

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
+use quorate::types::Room;
 use quorate::wasm::{Codegen, Evaluation, Request};
 use quorate_tests::application::Application;
 use quorate_tests::applier::{Applier, request};
 use quorate_tests::builds::numbered;
 use quorate_tests::typescript::TypeScriptProject;
 use quorate_tests::{Cluster, Frontend, eventually, modules};
+use quorate_wire::layout::INCOMPLETE_INDEXES;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -133,6 +135,38 @@ fn both_have_one_description_and_give_the_same_bytes_for_right_and_wrong_calls()
         [("shift", "App"), ("shift", "Ref"), ("order", "App"), ("order", "Err"), ("urgent", "Ok(")]
     {
         assert!(ends.get(&(end.0, end.1.to_owned())).is_some_and(|count| *count > 10), "{ends:?}");
+    }
+}
+
+#[test]
+fn a_script_frees_space_and_reads_an_index_that_is_being_built() {
+    const INDEXES: [u8; 4] = [2, 3, 7, 8];
+    let dir = crate::folder();
+    let whole = Applier::new(&twin(dir.path(), "2.0.0"), Codegen::Native);
+    let [mut building, mut whole] = [Applier::of(whole.module.clone()), whole];
+    let frees_space =
+        |call, arguments| whole.notes(&request(call, &arguments)).room == Some(Room::Removes);
+    assert!(frees_space("purge", json!({"stage": "Open"})));
+    assert!(!frees_space("order", json!({"parcel": {"type": "Envelope"}, "due_ms": 0})));
+
+    let mut random = StdRng::seed_from_u64(7);
+    for number in 0..300 {
+        if number == 150 {
+            let keys = building.keys().filter(|key| INDEXES.contains(&key[0]));
+            let removed = Vec::from_iter(keys.map(|key| (key.to_vec(), None)));
+            assert!(removed.len() > 20);
+            building.write(removed);
+            building.write([(INCOMPLETE_INDEXES.to_vec(), Some(INDEXES.to_vec()))]);
+        }
+        let (call, arguments) = random_call(&mut random);
+        let [expected, found] =
+            [&mut whole, &mut building].map(|it| match it.evaluate(&request(call, &arguments)) {
+                Ok(Evaluation::Command(command)) => {
+                    format!("{:?}", it.apply(&[command])[0].outcome)
+                }
+                other => format!("{other:?}"),
+            });
+        assert_eq!(found, expected, "{call} {arguments}");
     }
 }
 

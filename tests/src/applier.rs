@@ -9,14 +9,15 @@ use quorate::storage::StateStore;
 use quorate::storage::state::MemoryState;
 use quorate::types::{Caller, Cancel, Lsn, Outcome, Writes};
 use quorate::wasm::{
-    ClientSession, Codegen, Effects, EntryContext, EntryRun, Evaluation, Module, Overlay, ReadCall,
-    ReadError, Request, Runtime, RuntimeOptions, Tracer,
+    ClientSession, Codegen, Effects, EntryContext, EntryRun, Evaluation, EvaluationNotes, Given,
+    Module, Overlay, ReadCall, ReadError, Request, Runtime, RuntimeOptions, Tracer,
 };
 use quorate_wire::{Codec, HttpRequest};
 use serde_json::Value;
 
 /// The prefix of the module's keys in the state.
 const PREFIX: &str = "m/";
+const SESSION: ClientSession = ClientSession { id: 1, database: None };
 /// Time limit of a call that only reads.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time of the first command, which is no whole millisecond, and the time between two commands.
@@ -88,15 +89,46 @@ impl Applier {
     /// # Errors
     /// If the module refuses or aborts.
     pub fn evaluate(&self, request: &Request) -> Result<Evaluation, ReadError> {
-        let call = ReadCall {
+        self.module.evaluate(self.read_call(), &SESSION, request, &[])
+    }
+
+    /// Returns what a module says of a request beside its result, such as that it frees space.
+    pub fn notes(&self, request: &Request) -> EvaluationNotes {
+        self.module
+            .evaluate_with_notes(self.read_call(), &SESSION, request, &[], Given::default())
+            .2
+    }
+
+    /// Sets or removes keys of the module, as the host does.
+    ///
+    /// # Panics
+    /// If the state refuses a write.
+    pub fn write(&mut self, keys: impl IntoIterator<Item = (Vec<u8>, Option<Vec<u8>>)>) {
+        let stored = |(key, value): (Vec<u8>, Option<Vec<u8>>)| {
+            ([PREFIX.as_bytes(), &key].concat().into(), value.map(Bytes::from))
+        };
+        self.commit(keys.into_iter().map(stored).collect());
+    }
+
+    /// Returns the keys that the module has written, without its prefix.
+    pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        self.writes.keys().map(|key| &key[PREFIX.len()..])
+    }
+
+    fn commit(&mut self, writes: Writes) {
+        self.writes.extend(writes.clone());
+        self.state.commit(writes).expect("memory takes each write");
+    }
+
+    fn read_call(&self) -> ReadCall {
+        ReadCall {
             view: self.state.view(),
             prefix: PREFIX.into(),
             context: self.context(),
             deadline: Instant::now() + READ_TIMEOUT,
             cancel: Cancel::default(),
             processor_time: None,
-        };
-        self.module.evaluate(call, &ClientSession { id: 1, database: None }, request, &[])
+        }
     }
 
     /// Returns the command for a call.
@@ -128,9 +160,7 @@ impl Applier {
             self.applied += 1;
         }
 
-        let writes = overlay.into_writes();
-        self.writes.extend(writes.clone());
-        self.state.commit(writes).expect("memory takes each write");
+        self.commit(overlay.into_writes());
         all
     }
 }

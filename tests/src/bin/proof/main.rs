@@ -18,6 +18,7 @@ use quorate_tests::prove::network::Internal;
 use quorate_tests::prove::{
     Selection, distance, lake, maintenance, pauses, soak, upgrade, writers,
 };
+use quorate_tests::typescript::TypeScriptProject;
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -146,5 +147,8 @@ fn precompile() -> Result<()> {
     for module in others.into_iter().chain(services) {
         runtime.load(&std::fs::read(module)?)?;
     }
+    // All modules in TypeScript have the same functions.
+    let project = TypeScriptProject::new(&folder.path().join("project"), "template");
+    runtime.load(&std::fs::read(project.component("1.0.0"))?)?;
     Ok(())
 }
