@@ -5,11 +5,11 @@
 //! commands keep the index up to date, and reads use the table.
 
 use quorate_wire::layout::IndexStep;
-use quorate_wire::{Codec, Description, versioned};
+use quorate_wire::{Codec, DecodeError, Description, Reader, versioned};
 
 use super::host::Host;
 use crate::state_machine::layout::{Record, StoredRows};
-use crate::types::{Outcome, Scan};
+use crate::types::{Level, Outcome, Rejection, Scan};
 use crate::wasm::{EntryContext, EntryRun, Fault};
 
 // These limits change outcomes, so they belong to level 8.
@@ -19,6 +19,9 @@ const STEP_ROWS_MAX: u32 = 512;
 /// The fuel that a step may need for a row. A module with little fuel gets fewer rows.
 pub const ROW_FUEL: u64 = 50_000;
 
+/// From level 9 on, a step that runs out of fuel is repeated with this many times fewer rows.
+const STEP_DIVISOR: u32 = 8;
+
 /// The position of the work on one index: the cursor in the row of the migration.
 struct IndexWork {
     tag: u8,
@@ -27,6 +30,20 @@ struct IndexWork {
     at: Option<Vec<u8>>,
 }
 versioned!(struct IndexWork { 1 = { tag, is_cleared, at } });
+
+impl IndexWork {
+    /// Returns the cursor. The number of rows follows only if a step has run out of fuel, so the
+    /// cursors of level 8 keep their bytes.
+    fn cursor(&self, reduced_rows: Option<u32>) -> Vec<u8> {
+        [self.pack(), reduced_rows.map(|rows| rows.pack()).unwrap_or_default()].concat()
+    }
+
+    fn of_cursor(cursor: &[u8]) -> Result<(Self, Option<u32>), DecodeError> {
+        let mut input = Reader::new(cursor);
+        let work = Self::decode(&mut input)?;
+        Ok((work, if input.is_done() { None } else { Some(input.whole()?) }))
+    }
+}
 
 /// Returns the cursor of the first step that a record asks for.
 pub fn first_step(record: &Record) -> Option<Vec<u8>> {
@@ -44,21 +61,30 @@ impl Host<'_> {
         cursor: &[u8],
     ) -> Result<Result<Option<Vec<u8>>, Outcome>, Fault> {
         let Description { name, schema, limits, .. } = description;
-        let IndexWork { tag, is_cleared, at } = IndexWork::unpack(cursor)
+        let (IndexWork { tag, is_cleared, at }, mut reduced_rows) = IndexWork::of_cursor(cursor)
             .map_err(|error| Fault(format!("cannot read the progress of an index: {error}")))?;
         let next = if is_cleared {
-            let rows_max = (limits.fuel / ROW_FUEL).clamp(1, STEP_ROWS_MAX.into()) as u32;
-            let step = IndexStep { tag, from: at, rows_max }.pack();
-            let context = EntryContext { schema: *schema, ..self.context.clone() };
-            match run.migrate(self.overlay, context, *schema, Some(&step))? {
-                Ok(next) => next,
-                Err(outcome) => return Ok(Err(outcome)),
+            let usual_rows = (limits.fuel / ROW_FUEL).clamp(1, STEP_ROWS_MAX.into()) as u32;
+            loop {
+                let rows_max = reduced_rows.unwrap_or(usual_rows);
+                let step = IndexStep { tag, from: at.clone(), rows_max }.pack();
+                let context = EntryContext { schema: *schema, ..self.context.clone() };
+                match run.migrate(self.overlay, context, *schema, Some(&step))? {
+                    Ok(next) => break next,
+                    // A command has written each row, so a costly function still fits for one row.
+                    Err(Outcome::Rejected(Rejection::OutOfFuel))
+                        if rows_max > 1 && self.registry.level >= Level::NINTH =>
+                    {
+                        reduced_rows = Some(rows_max.div_ceil(STEP_DIVISOR));
+                    }
+                    Err(outcome) => return Ok(Err(outcome)),
+                }
             }
         } else {
             self.clear_some(name, tag, at.as_deref())?
         };
         if next.is_some() {
-            return Ok(Ok(Some(IndexWork { tag, is_cleared, at: next }.pack())));
+            return Ok(Ok(Some(IndexWork { tag, is_cleared, at: next }.cursor(reduced_rows))));
         }
         let mut record = Record::find(self.overlay, name)?.unwrap_or_default();
         if !is_cleared && record.incomplete.contains(&tag) {
