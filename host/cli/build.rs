@@ -1,6 +1,6 @@
 //! Builds the catalog module if the program is to contain it, collects the files that `quorate
-//! module new` writes and builds the runtime for TypeScript among them,
-//! finds the commit for `--version`, and links libstdc++ statically.
+//! module new` writes and builds the runtime for TypeScript among them, finds the commit for
+//! `--version`, and links libstdc++ statically.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

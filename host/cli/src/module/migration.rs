@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use quorate::proto::client::{Row, Rows};
 
 use super::TIMEOUT;
-use crate::client::{Client, latest_rows, rows};
+use crate::client::{Client, latest_rows, rows, with_hint};
 use crate::{Exit, release_0_5, table};
 
 /// Pause between two readings of a migration's progress.
@@ -41,7 +41,7 @@ pub async fn await_conversion(
 ) -> Result<u64, Exit> {
     let mut shown = None;
     loop {
-        let modules = latest_rows(client, "SHOW MODULES", TIMEOUT).await?;
+        let modules = latest_rows(client, "SHOW MODULES", TIMEOUT).await.map_err(unwatched)?;
         let is_waiting = modules.rows.iter().any(|row| {
             let cell = |column| table::cell(&modules, row, column).unwrap_or_default();
             format!("{}@{}", cell("Name"), cell("Version")) == module
@@ -84,7 +84,7 @@ pub async fn await_conversion(
 pub async fn watch(client: &mut Client, beside: Option<&str>) -> Result<(), Exit> {
     let mut shown = None;
     loop {
-        let modules = rows(client, "SHOW MODULES", TIMEOUT).await?;
+        let modules = rows(client, "SHOW MODULES", TIMEOUT).await.map_err(unwatched)?;
         let Some(PendingMigration { progress, is_stopped }) = find(&modules, beside) else {
             if beside.is_some()
                 && !modules.rows.iter().any(|row| is_active_in(&modules, row, beside))
@@ -107,6 +107,14 @@ pub async fn watch(client: &mut Client, beside: Option<&str>) -> Result<(), Exit
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     }
+}
+
+/// Explains that only the view of the progress has ended, as it does when a frontend stops.
+fn unwatched(error: anyhow::Error) -> anyhow::Error {
+    with_hint(
+        &error,
+        "the cluster goes on with the activation; `quorate module list` shows its state",
+    )
 }
 
 fn is_active_in(modules: &Rows, row: &Row, beside: Option<&str>) -> bool {
