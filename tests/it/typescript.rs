@@ -52,7 +52,34 @@ fn the_harness_upgrades_from_an_earlier_build() {
 fn pure_packages_work() {
     let dir = crate::folder();
     let project = TypeScriptProject::of_sources(&dir.path().join("packages"), "packages");
-    project.npm("test").expect(0, &["pass 2", "fail 0"]);
+    project.npm("test").expect(0, &["pass 3", "fail 0"]);
+}
+
+#[test]
+fn a_costly_index_is_built_and_checked_for_all_rows_that_commands_could_write() {
+    const ROWS: u32 = 150;
+    let dir = crate::folder();
+    let project = TypeScriptProject::new(&dir.path().join("tasks"), "tasks");
+    let index = "const slow = entries.computedIndex(2, t.u32, (row) => {
+          let sum = row.text.length;
+          for (let round = 0; round < 1000; round++) sum = (sum * 31 + round) % 1000003;
+          return sum;
+        });
+        app.query('indexed', { result: t.u32 }, () => slow.keys().toArray().length);
+        /** The name of an entry";
+    project.edit(SERVICE, "/** The name of an entry", index);
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    frontend.module(&["publish", &project.component("1.0.0")]).expect(0, &["activated"]);
+    let tasks = Application::new(frontend, "tasks");
+    for row in 0..ROWS {
+        assert_eq!(tasks.call("put", &json!({"name": row.to_string(), "text": "a"})).status, 200);
+    }
+
+    let second = project.component("2.0.0");
+    frontend.module(&["publish", "--limit", "5", &second]).expect(0, &["activated"]);
+    frontend.module(&["rollback", "tasks"]).expect(0, &["activated"]);
+    assert_eq!(tasks.call("indexed", &json!({})).body, ROWS);
 }
 
 #[test]
@@ -68,7 +95,9 @@ fn the_build_names_the_line_and_the_reason_of_a_mistake() {
 
     let harmless =
         "const own = (fetch: number, URL = { process: 1 }) => fetch + URL.process; own(1);";
+    project.edit("src/service.test.ts", "text: \"hello\"", "text: 7");
     build(harmless).expect(0, &["built"]);
+    project.npm("test").expect(1, &["src/service.test.ts(", "TS2322"]);
     let outside = "app.query('a', {}, () => void fetch('x'));\nsetTimeout(() => {}); process.exit();\n\
                    async function later() {}\nimport('./service.ts');";
     let reasons =

@@ -169,9 +169,18 @@ pub fn abort_for(thrown: &Value) -> ! {
 
 /// Ends the call at the line that the script has reached. The script cannot catch that.
 pub fn abort(message: &str) -> ! {
-    Value::throw_type_error("");
-    let stack = Thrown.take().property("stack").ok().and_then(|stack| stack.text());
-    abort_with(message, &stack.unwrap_or_default())
+    abort_with(message, &current_stack())
+}
+
+/// Returns whether the script is loading, and a package runs its own top level.
+pub fn is_start_of_package() -> bool {
+    let is_start = |lines: &SourceLines| lines.is_start_of_package(&current_stack());
+    heap::is_loading() && SOURCE_LINES.with(|lines| lines.get().is_some_and(is_start))
+}
+
+fn current_stack() -> String {
+    let stack = Value::throw_type_error("").take().property("stack");
+    stack.ok().and_then(|stack| stack.text()).unwrap_or_default()
 }
 
 fn abort_with(message: &str, stack: &str) -> ! {

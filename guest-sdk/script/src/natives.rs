@@ -49,6 +49,7 @@ pub static NATIVES: &[Native] = &[
     (c"inactiveRoles", 0, inactive_roles),
     (c"random", 0, chance::random),
     (c"randomUUID", 0, chance::random_uuid),
+    (c"randomBytes", 1, chance::random_bytes),
     (c"trace", 2, trace_line),
     (c"encodeText", 1, |it| Value::of_bytes(it[0].shown()?.as_bytes())),
     (c"decodeText", 2, decode_text),

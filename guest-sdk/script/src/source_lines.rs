@@ -49,6 +49,14 @@ impl SourceLines {
         report
     }
 
+    /// Returns whether a stack is that of a package which runs its own top level.
+    pub fn is_start_of_package(&self, stack: &str) -> bool {
+        // With this function, the bundle runs a package in CommonJS, at the line of the import.
+        let within = stack.lines().take_while(|line| !line.trim().starts_with("at __require"));
+        let owners = Vec::from_iter(within.filter_map(|line| Some(self.frame(line)?.0)));
+        !owners.is_empty() && !owners.contains(&Owner::Author)
+    }
+
     /// Returns owner, function and place of one line of a stack, unless it is of no interest.
     fn frame<'l>(&self, line: &'l str) -> Option<(Owner, &'l str, String)> {
         let (function, place) = line.trim().strip_prefix("at ")?.rsplit_once(" (")?;

@@ -13,10 +13,27 @@ const OUTPUT = "target/module.core.wasm";
 /** The fuel for each byte of the heap that a call puts back. */
 const FUEL_PER_HEAP_BYTE = 0.28;
 
+/** Returns the settings for `tsc`. Only with `--tests`, a mistake in a test stops the build. */
+function typeSettings(): string {
+  if (process.argv.includes("--tests")) return "tsconfig.json";
+  const settings = {
+    extends: "../tsconfig.json",
+    include: ["../src"],
+    exclude: ["../**/*.test.ts", "../**/*.spec.ts"],
+  };
+  fs.writeFileSync("target/tsconfig.json", JSON.stringify(settings));
+  return "target/tsconfig.json";
+}
+
 /** Returns the errors that `tsc` finds, or an empty text. */
 function checkTypes(): Promise<string> {
   const manifest = createRequire(path.resolve("package.json")).resolve("typescript/package.json");
-  const words = [path.join(path.dirname(manifest), "bin/tsc"), "--noEmit"];
+  const words = [
+    path.join(path.dirname(manifest), "bin/tsc"),
+    "--noEmit",
+    "--project",
+    typeSettings(),
+  ];
   if (process.stderr.isTTY) words.push("--pretty");
   return new Promise((resolve) => {
     execFile(process.execPath, words, { maxBuffer: 64 << 20 }, (error, output, errors) =>
@@ -26,6 +43,7 @@ function checkTypes(): Promise<string> {
 }
 
 async function build(): Promise<void> {
+  fs.mkdirSync(path.dirname(OUTPUT), { recursive: true });
   // No test must run the file of an earlier build.
   fs.rmSync(OUTPUT, { force: true });
   const typeErrors = checkTypes();
@@ -43,7 +61,6 @@ async function build(): Promise<void> {
   if (await typeErrors) throw new BuildError((await typeErrors).trimEnd());
   if ("error" in loaded) throw loaded.error;
 
-  fs.mkdirSync(path.dirname(OUTPUT), { recursive: true });
   fs.writeFileSync(OUTPUT, loaded.module);
   // `quorate module dev` also watches the files that lie outside of the project.
   const sources = bundled.ownFiles.map((file) => path.resolve(file).replaceAll(" ", "\\ "));

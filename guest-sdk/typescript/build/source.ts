@@ -5,7 +5,7 @@ import path from "node:path";
 import { parse } from "@babel/parser";
 import { decode } from "@jridgewell/sourcemap-codec";
 import * as esbuild from "esbuild";
-import { ASYNC_REASON, NODE_REASON, REFUSED_GLOBALS } from "../src/refusals.ts";
+import { ASYNC_REASON, LOCALE_REASON, NODE_REASON, REFUSED_GLOBALS } from "../src/refusals.ts";
 
 /** The globals that the author's files must not name. Those of Node.js do not exist at all. */
 const REASONS: Readonly<Record<string, string>> = {
@@ -13,7 +13,7 @@ const REASONS: Readonly<Record<string, string>> = {
   process: NODE_REASON,
   Buffer: "it belongs to Node.js. Use Uint8Array, TextEncoder and TextDecoder",
   performance: "each frontend would measure another time. Date has the time of the command",
-  Intl: "its runtime has no data of languages and time zones. Let clients format values",
+  Intl: LOCALE_REASON,
 };
 const MARK = "__quorateRefused_";
 

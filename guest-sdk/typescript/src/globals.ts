@@ -1,7 +1,7 @@
 // The global objects that a module has besides those of the language. The build runs this first.
 
 import { host } from "./host.ts";
-import { REFUSED_GLOBALS } from "./refusals.ts";
+import { LOCALE_REASON, REFUSED_GLOBALS } from "./refusals.ts";
 
 /** The depth to which `console.log` shows objects. */
 const SHOWN_DEPTH = 4;
@@ -60,6 +60,31 @@ class TextDecoder {
   }
 }
 
+function getRandomValues<View extends ArrayBufferView>(view: View): View {
+  new Uint8Array(view.buffer, view.byteOffset, view.byteLength).set(
+    host.randomBytes(view.byteLength),
+  );
+  return view;
+}
+
+/**
+ * QuickJS ignores the locale and the options of a method, and so gives a time of the wrong zone.
+ */
+function refuseLocales(prototype: object, name: string, ownArguments = 0): void {
+  const method = Reflect.get(prototype, name);
+  Reflect.set(prototype, name, function (this: unknown, ...values: unknown[]) {
+    if (values.slice(ownArguments).some((value) => value !== undefined)) {
+      host.abort(`a module cannot give ${name} a locale or options: ${LOCALE_REASON}`);
+    }
+    return method.apply(this, values);
+  });
+}
+
+for (const part of ["", "Date", "Time"]) refuseLocales(Date.prototype, `toLocale${part}String`);
+refuseLocales(Number.prototype, "toLocaleString");
+refuseLocales(BigInt.prototype, "toLocaleString");
+refuseLocales(String.prototype, "localeCompare", 1);
+
 const [debug, log, error] = [logger(0), logger(1), logger(3)];
 
 Math.random = host.random;
@@ -68,7 +93,7 @@ Object.assign(globalThis, {
     ...{ debug, trace: debug, log, info: log, dir: log, table: log, warn: logger(2), error },
     assert: (holds: unknown, ...values: unknown[]) => holds || error("Assertion failed", ...values),
   },
-  crypto: { randomUUID: host.randomUUID },
+  crypto: { randomUUID: host.randomUUID, getRandomValues },
   structuredClone: host.clone,
   TextEncoder,
   TextDecoder,

@@ -31,6 +31,7 @@ interface Host {
 
   random(): number;
   randomUUID(): string;
+  randomBytes(count: number): Uint8Array;
   trace(level: number, text: string): void;
   encodeText(text: string): Uint8Array;
   decodeText(bytes: Uint8Array, isFatal: boolean): string;

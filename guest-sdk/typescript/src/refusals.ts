@@ -9,6 +9,8 @@ const TIMER = `${WAITING}. Use a job for work that comes later`;
 const NETWORK = `${OUTSIDE}. Publish an event, and let a client do that and call back`;
 
 export const ASYNC_REASON = TIMER;
+export const LOCALE_REASON =
+  "it has no data of languages and time zones. Let clients format values";
 export const NODE_REASON = `${OUTSIDE}. Keep data in tables, and use packages that need no Node.js`;
 
 /** The global functions and classes. */

@@ -19,3 +19,10 @@ test("decimals are exact, and an exception of a package shows the line that has 
     message: /at src\/service.ts:\d+:\n.*DecimalError.*decimal.js/s,
   });
 });
+
+test("a package may read the clock while it loads", () => {
+  assert.deepEqual(new Harness<typeof service>().call("sorted", { words: ["bb", "a"] }), [
+    "a",
+    "bb",
+  ]);
+});

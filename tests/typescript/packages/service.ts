@@ -1,6 +1,7 @@
 // A service with packages from npm.
 
 import { Decimal } from "decimal.js";
+import lodash from "lodash";
 import * as z from "zod";
 import { Failure, service, t } from "#quorate";
 
@@ -22,4 +23,11 @@ export const register = shop.command(
 
 export const gross = shop.query("gross", { args: { net: t.string }, result: t.string }, ({ net }) =>
   new Decimal(net).times("1.19").toFixed(2),
+);
+
+/** lodash reads the clock while it loads. */
+export const sorted = shop.query(
+  "sorted",
+  { args: { words: t.list(t.string) }, result: t.list(t.string) },
+  ({ words }) => lodash.sortBy(words, "length"),
 );

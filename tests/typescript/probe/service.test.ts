@@ -90,6 +90,11 @@ test("what a module cannot have is refused with the reason, whatever the script 
   aborts(() => run(caught("fetch('x')")), /cannot use fetch: each frontend/);
   aborts(() => run(caught("setTimeout(() => {})")), /cannot use setTimeout: .* Use a job/);
   aborts(() => run(caught("new URL('x')")), /cannot use URL/);
+  aborts(
+    () => run(caught("new Date(0).toLocaleString('en', { timeZone: 'Asia/Tokyo' })")),
+    /time zones/,
+  );
+  aborts(() => run(caught("'a'.localeCompare('b', undefined, { numeric: true })")), /a locale/);
   aborts(() => run("void Promise.resolve().then(() => {})"), /cannot use async or a Promise/);
   aborts(() => run("probe.topic('late', t.u8)"), /at the top of a file, and not in a call/);
   aborts(() => probe().call("write"), /the query 'write' cannot use writes/);
@@ -105,6 +110,8 @@ test("a call that runs out of memory names the limit, whatever the script catche
 });
 
 test("the usual globals work", () => {
+  assert.equal(run("['b', 'a'].sort((one, other) => one.localeCompare(other))"), "a,b");
+  assert.ok(Number(run("new Set(crypto.getRandomValues(new Uint16Array(200))).size")) > 190);
   assert.equal(run("new TextEncoder().encode('ä\\ud800')"), "195,164,239,191,189");
   assert.equal(
     run("new TextDecoder().decode(Uint8Array.of(9, 239, 187, 191, 97, 255).subarray(1))"),

@@ -171,6 +171,10 @@ pub fn with_seed<T>(read: impl FnOnce(&Context) -> T) -> T {
 }
 
 pub(super) fn time_us() -> u64 {
+    // Packages such as lodash look at the clock when they start, and their user cannot change that.
+    if engine::is_start_of_package() {
+        return 0;
+    }
     with_context("the current time", |context| context.time_us)
 }
 

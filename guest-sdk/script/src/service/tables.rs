@@ -22,6 +22,9 @@ pub struct ScriptTable {
     pub types: &'static EntryType,
     /// The table with its indexes.
     pub indexed: ByteTable,
+    /// The table with its indexes of columns, for SELECT and for the check. A page of the check
+    /// would lack the fuel for a costly function, and the host builds such an index anew anyway.
+    selected: ByteTable,
     /// The store through which each access of a script goes.
     pub store: ScopeStore,
     pub indexes: &'static [ScriptIndex],
@@ -40,12 +43,15 @@ impl ScriptTable {
         let indexes = declared.indexes.iter().map(|it| ScriptIndex::new(service, it, *types));
         let indexes = &*Vec::from_iter(indexes).leak();
         let indexings = indexes.iter().map(|index| index as &dyn Indexing<_, _>);
+        let of_columns = indexes.iter().filter(|index| index.declared.function.is_none());
+        let of_columns = of_columns.map(|index| index as &dyn Indexing<_, _>);
         let indexings = &*Vec::from_iter(indexings).leak();
         Box::leak(Box::new(Self {
             declared,
             indexings,
             types,
             indexed: ByteTable::new(declared.tag, indexings),
+            selected: ByteTable::new(declared.tag, Vec::from_iter(of_columns).leak()),
             store: ScopeStore { types: Some(EntryTypes::Described(types)) },
             indexes,
             key_names: key.names(),
@@ -91,7 +97,7 @@ impl ScriptTable {
         };
         Some(Box::new(SelectedTable {
             name: &self.declared.name,
-            table: &self.indexed,
+            table: &self.selected,
             key: &self.key_names,
             indexes: of_columns.map(columns).collect(),
             cells: self,
