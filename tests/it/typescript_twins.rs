@@ -207,6 +207,9 @@ fn both_convert_migrate_and_index_the_rows_of_the_first_version_alike() {
             let token = plan.cell(("Property", "Token"), "Value")?;
             root.run(&format!("{activation} BREAKING '{token}'")).ok().map(|_| plan.clone())
         });
+        let refused = frontend.module(&["rollback", "depot"]);
+        assert!(refused.code == Some(1) && !refused.err.contains("--breaking"), "{refused:?}");
+
         let findings = plan
             .text
             .lines()

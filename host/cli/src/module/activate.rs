@@ -159,7 +159,7 @@ impl Activation<'_> {
         let lsn = match execute(client, &statement, TIMEOUT).await {
             Ok(response) => response.lsn,
             Err(error) => {
-                let hints = Vec::from_iter(self.hints(&plan, &error)).into_iter();
+                let hints = self.hints(&plan);
                 return Err(hints.fold(error, |error, hint| with_hint(&error, &hint)).into());
             }
         };
@@ -197,20 +197,11 @@ impl Activation<'_> {
     }
 
     /// Returns advice on the options that remove an obstacle of the plan.
-    fn hints(
-        &self,
-        plan: &ActivationPlan,
-        refusal: &anyhow::Error,
-    ) -> impl Iterator<Item = String> {
+    fn hints(&self, plan: &ActivationPlan) -> impl Iterator<Item = String> {
         let PlanFacts { voters, missing_voters, .. } = &plan.facts;
         let ready = voters.saturating_sub(missing_voters.len());
         let has_only_majority = ready > voters / 2 && ready < self.gate.needed(*voters);
         let is_approved = self.token.is_some() && self.token == plan.token();
-
-        // A rollback can have a token and yet be refused for another reason, which no token
-        // removes.
-        let asks_for_token =
-            plan.token().is_some_and(|token| format!("{refusal:#}").contains(&token));
 
         self.remedies.iter().filter_map(move |remedy| match remedy {
             Remedy::Beside if plan.replaces_another_module() && !is_approved => {
@@ -219,7 +210,7 @@ impl Activation<'_> {
             Remedy::Breaking if !is_approved => {
                 Some(format!("to accept the breaking changes, add --breaking {}", plan.token()?))
             }
-            Remedy::Loss if asks_for_token && !is_approved && missing_voters.is_empty() => {
+            Remedy::Loss if plan.asks_for_token && !is_approved && missing_voters.is_empty() => {
                 Some(format!("to accept a loss of values, add --breaking {}", plan.token()?))
             }
             Remedy::Quorum if has_only_majority => {

@@ -30,6 +30,8 @@ pub struct ActivationPlan {
     pub rows: Rows,
     /// True if the frontend has said by a code that it would refuse.
     pub is_refused: bool,
+    /// True if the refusal offers the token. A plan can have one and be refused for another reason.
+    pub asks_for_token: bool,
 }
 
 /// The modules and the frontends of a plan.
@@ -67,13 +69,16 @@ impl ActivationPlan {
         };
 
         let is_refused = table::property(&answer, "VerdictCode").as_deref() == Some("REFUSED");
+        let verdict = table::property(&answer, "Verdict").unwrap_or_default();
+        let asks_for_token =
+            table::property(&answer, "Token").is_some_and(|it| verdict.contains(&it));
         let to_module = table::property(&answer, "ToModule");
         let converts_first = table::property(&answer, "ConvertsFirst").as_deref() == Some("true");
         answer.rows.retain(|row| {
             let property = row.values.first().map(table::text).unwrap_or_default();
             !FOR_PROGRAMS.contains(&property.as_str())
         });
-        Ok(Self { facts, to_module, converts_first, rows: answer, is_refused })
+        Ok(Self { facts, to_module, converts_first, rows: answer, is_refused, asks_for_token })
     }
 
     /// Leaves the reason out of a refusing verdict. For a command whose error will give it.
