@@ -1,7 +1,7 @@
 //! A depot of goods, which uses each feature of `#[service]`.
 //!
-//! `tests/typescript/depot/service.ts` is the same service in TypeScript. Tests let each replace the
-//! other, so a change here needs the same change there.
+//! `tests/typescript/depot/service.ts` is the same service in TypeScript. Tests let each replace
+//! the other, so a change here needs the same change there.
 
 #[cfg(feature = "first")]
 mod first;
