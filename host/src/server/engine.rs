@@ -42,6 +42,13 @@ pub(super) async fn remove_artefacts(cluster: Cluster, runtime: Runtime) {
     // LSN of the latest retirement when files were last removed; 0 if no module was retired.
     let mut cleaned: Option<Lsn> = None;
     loop {
+        // An installation compiles its module before the state lists it, so the files would seem
+        // unused.
+        let Some(paused) = cluster.pause_installations() else {
+            tokio::time::sleep(CLEANUP_INTERVAL).await;
+            continue;
+        };
+
         // A view keeps the storage from freeing space, so it is dropped before the next wait.
         let found = {
             let view = machine.view();
@@ -60,6 +67,7 @@ pub(super) async fn remove_artefacts(cluster: Cluster, runtime: Runtime) {
             }
             cleaned = Some(retired);
         }
+        drop(paused);
         next_entry(&mut applied, CLEANUP_INTERVAL).await;
     }
 }

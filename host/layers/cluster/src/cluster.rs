@@ -72,6 +72,7 @@ use membership::dispute::Dispute;
 use membership::initial::Turns;
 use modules::shares::Shares;
 use quorate_wire::{Failure, errors};
+use tokio::sync::{RwLock, RwLockWriteGuard};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -121,6 +122,8 @@ struct Inner {
     dispute: Dispute,
     turns: Turns,
     shares: Shares,
+    /// Locked for reading by each installation of a module that runs on this frontend.
+    installations: RwLock<()>,
     /// Cancelled when a leader has called, or the others were asked and have not objected.
     checked: CancellationToken,
 }
@@ -143,6 +146,7 @@ impl Cluster {
             dispute: Dispute::default(),
             turns: Turns::default(),
             shares: Shares::default(),
+            installations: RwLock::default(),
             checked: CancellationToken::new(),
             identity,
             frontend,
@@ -151,6 +155,13 @@ impl Cluster {
             environment,
         };
         Self { inner: Arc::new(inner) }
+    }
+
+    /// Makes new installations of modules on this frontend wait until the guard is dropped. Returns
+    /// none while an installation runs.
+    #[doc(hidden)]
+    pub fn pause_installations(&self) -> Option<RwLockWriteGuard<'_, ()>> {
+        self.inner.installations.try_write().ok()
     }
 
     /// Cluster, generation and node id of this frontend.

@@ -144,6 +144,7 @@ pub async fn install(
         );
         return Err(Failure::of(errors::UNUSABLE_MODULE, message));
     }
+    let _installing = cluster.inner.installations.read().await;
     let began = Instant::now();
     let manifest = inspect(cluster, component.clone()).await?;
     let patience = deadline.saturating_duration_since(began);
