@@ -158,8 +158,10 @@ impl<K: Key, V: Codec, C: EntryCells<K, V>> AnyRelation for SelectedTable<K, V, 
     ) -> RelationPage {
         let (table, columns, parts) = (self.table.rows(), self.columns(), self.cells.key_columns());
         let mut best = (Lookup::new(table.tag, parts.iter().enumerate(), constraints), None);
+        // A whole key names one row, so no index can be narrower.
         let is_one_row = best.0.narrowness().0 == parts.len();
-        for index in self.indexes.iter().filter(|_| !is_one_row) {
+        let candidates = if is_one_row { &[] } else { &self.indexes[..] };
+        for index in candidates {
             let position = |name: &&str| columns.iter().position(|column| column.name == *name);
             let parts = index.names.iter().map_while(position).zip(index.parts);
             let lookup = Lookup::new(index.tag(), parts, constraints);
