@@ -53,5 +53,13 @@ fn spark_and_pyiceberg_use_minio_with_signatures_from_the_catalog() {
     cluster.frontends[0].mariadb().ok(enable);
     let python = python_with("spark", &cluster).with(installed("s3fs")).with(minio.for_trino());
     run(&python, &["test_signing"]);
+
+    // The package must work without the variable that the other tests set for PyIceberg.
+    let package = [
+        ("CONSOLE_URL", format!("http://127.0.0.1:{}", cluster.frontends[0].http_port())),
+        ("PYTHONPATH", xtask::workspace().join("python").display().to_string()),
+    ];
+    let python = python.with(package.map(|(name, value)| (name.to_owned(), value)).into());
+    run(&python, &["test_signing_package"]);
     cluster.assert_agreement(0);
 }
