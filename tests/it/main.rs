@@ -51,6 +51,7 @@ mod filled_cluster;
 mod flink;
 mod follow_ups;
 mod format2;
+mod frozen;
 mod greedy;
 mod grpc_calls;
 mod hot_swap;

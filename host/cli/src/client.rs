@@ -4,6 +4,7 @@ pub mod address;
 pub mod calls;
 pub mod conversation;
 mod multiplexer;
+mod silence;
 pub mod tls;
 
 use std::net::{IpAddr, SocketAddr};
@@ -83,15 +84,27 @@ impl Endpoints {
         self.reach(&connector).await.map(|(client, _)| client)
     }
 
-    /// Connects to the first endpoint that answers, and returns its address, too.
+    /// Connects to the first endpoint that answers, and returns its address, too. If all endpoints
+    /// that accept a connection are silent, takes the first of them, which may only be slow.
     pub async fn reach(&self, connector: &Connector) -> Result<(Client, &str), Exit> {
+        let has_choice = self.addresses().count() > 1;
+        let mut first_silent = None;
         let mut reasons = Vec::new();
         for address in self.addresses() {
-            match connector.connect(address).await {
-                Ok(client) => return Ok((client, address)),
+            match connector.channel(address).await {
+                Ok(channel) if has_choice && silence::is_silent(&channel).await => {
+                    first_silent.get_or_insert((channel, address));
+                }
+                Ok(channel) => return Ok((connector.client(channel), address)),
+                // An endpoint that may get no secret is no error while an earlier one can serve.
+                Err(exit) if exit.code == exit::USAGE && first_silent.is_some() => {}
                 Err(exit) if exit.code == exit::USAGE => return Err(exit),
                 Err(exit) => reasons.push(address::explain(address, &format!("{:#}", exit.error))),
             }
+        }
+
+        if let Some((channel, address)) = first_silent {
+            return Ok((connector.client(channel), address));
         }
         let error = anyhow!("no frontend is reachable: {}", reasons.join("; "));
         Err(Exit::new(exit::UNREACHABLE, error))
@@ -136,9 +149,12 @@ impl Connector {
     /// Fails with the exit code for wrong usage if a password or token would be sent to another
     /// machine in clear text.
     pub async fn connect(&self, address: &str) -> Result<Client, Exit> {
-        let channel = self.channel(address).await?;
+        Ok(self.client(self.channel(address).await?))
+    }
+
+    fn client(&self, channel: Channel) -> Client {
         let client = ClientClient::with_interceptor(channel, self.authorization.clone());
-        Ok(client.max_decoding_message_size(MESSAGE_BYTES_MAX))
+        client.max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
     /// Works like [`connect`](Self::connect), for the calls of services.
@@ -235,7 +251,7 @@ fn endpoint(address: &str) -> Result<Endpoint, Exit> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"));
     let endpoint = endpoint.with_context(|| format!("'{address}' is not of the form host:port"));
     let endpoint = endpoint.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
-    Ok(endpoint.connect_timeout(CONNECT_TIMEOUT).tcp_nodelay(true))
+    Ok(silence::with_pings(endpoint).connect_timeout(CONNECT_TIMEOUT).tcp_nodelay(true))
 }
 
 /// Returns the addresses of this machine to which `host:port` leads, at least one. Passwords and
@@ -337,6 +353,10 @@ pub fn with_hint(error: &anyhow::Error, hint: &str) -> anyhow::Error {
 
 /// Returns the error of a call. If the frontend has sent a failure, it stays inside.
 pub fn call_error(status: &tonic::Status) -> anyhow::Error {
+    if let Some(error) = silence::error_of(status) {
+        return error;
+    }
+
     let field = |name| status.metadata().get(name).and_then(|value| value.to_str().ok());
     let number = field("mysql-errno").and_then(|number| number.parse().ok());
     let (Some(number), Some(state)) = (number, field("sqlstate")) else {
