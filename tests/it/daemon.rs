@@ -2,14 +2,10 @@
 
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::Command;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use quorate_tests::guide::SecondTerminal;
-use quorate_tests::{
-    Daemon, Ended, Output, binary, eventually, free_dev_ports, modules, run_program, send_signal,
-};
+use quorate_tests::{Daemon, Ended, Output, eventually, run_program};
 use rustix::process::Signal;
 
 /// Returns state, parent and session of a process, from its `stat` file.
@@ -218,17 +214,4 @@ fn cluster(dir: &Path) -> Vec<Daemon> {
         daemons.push(next);
     }
     daemons
-}
-
-#[test]
-fn quorate_dev_keeps_no_id_of_a_process_that_has_ended() {
-    let (dir, base_port) = (crate::folder(), free_dev_ports());
-    let mut dev = Command::new(binary());
-    dev.args(["dev", "--module", modules::KV, "--base-port", &base_port.to_string(), "--dir"]);
-    let _cluster = SecondTerminal::start(dev.arg(dir.path()));
-    let id = || std::fs::read_to_string(dir.path().join("fe3/fe.pid")).expect("the file stays");
-
-    send_signal(id().trim().parse().expect("the file has an id"), Signal::KILL);
-
-    eventually("fe.pid is empty", || id().is_empty().then_some(()));
 }

@@ -334,17 +334,9 @@ impl Member {
     fn ended(&mut self) -> Option<std::process::ExitStatus> {
         let ended = self.child.as_mut()?.try_wait().ok().flatten();
         if ended.is_some() {
-            self.forget_process();
+            self.child = None;
         }
         ended
-    }
-
-    /// Empties `fe.pid`, because another process can get the same id. The file itself stays:
-    /// [`reset`] recognises the folder of a frontend by that file.
-    fn forget_process(&mut self) {
-        self.child = None;
-        // A full disk must not hide the report of the frontend's end.
-        let _ = std::fs::write(self.dir.join("fe.pid"), "");
     }
 
     /// Returns the last line of the log that is not empty.
@@ -443,7 +435,6 @@ async fn stop_all(members: &mut [Member]) {
                 table::print_error(&format!("cannot kill frontend {}: {error}", member.number));
             }
         }
-        member.forget_process();
     }
 }
 
