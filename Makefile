@@ -182,9 +182,10 @@ test-console: build  ## the console in Chromium; pictures go to target/console; 
 	$(if $(stale_console_files),$(error $(stale_console_files) is gone: correct costly_console_files in the Makefile))
 	@$(modules) catalog needs-owner faulty-rule seats kv
 	@xtask/setup.sh console chromium
-	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
+	@clients=$$(xtask/setup.sh lake) && tools=$$(xtask/setup.sh lake-tools) && \
+		provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
 		nginx=$$(xtask/setup.sh nginx) && spark=$(if $(filter %/rows.test.js,$(console_files)),$$(xtask/setup.sh spark)) && \
-		QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \
+		QUORATE_NGINX=$$nginx QUORATE_TOOLS=$$tools SPARK_FOLDER=$$spark \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
 		"$$node" --test --test-concurrency=2 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \

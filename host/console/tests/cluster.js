@@ -1,7 +1,8 @@
 // A development cluster, and an identity provider, for the tests.
 //
-// QUORATE_PROGRAM names the program, QUORATE_CLIENTS the folder with PyIceberg, QUORATE_PROVIDER the
-// script of the provider, QUORATE_NGINX nginx, and QUORATE_MODULES the folder with built modules.
+// QUORATE_PROGRAM names the program, QUORATE_CLIENTS the folder with PyIceberg, QUORATE_TOOLS the same
+// with DuckDB 1.5, QUORATE_PROVIDER the script of the provider, QUORATE_NGINX nginx, and
+// QUORATE_MODULES the folder with built modules.
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -54,14 +55,28 @@ export async function eventually(check) {
 }
 
 /**
+ * All environments share one home folder, which has DuckDB's extensions.
+ * @param {string} folder an environment of Python
+ * @param {string[]} words
+ */
+async function pythonIn(folder, words) {
+  const env = { ...process.env, no_proxy: "*", HOME: join(setting("CLIENTS"), "home") };
+  const program = join(folder, "bin/python");
+  return (await promisify(execFile)(program, ["-B", ...words], { env })).stdout.trim();
+}
+
+/**
  * Runs Python with PyIceberg and DuckDB, and returns what it prints.
  * @param {...string} words
  */
-export async function python(...words) {
-  const env = { ...process.env, no_proxy: "*", HOME: join(setting("CLIENTS"), "home") };
-  const program = join(setting("CLIENTS"), "bin/python");
-  return (await promisify(execFile)(program, ["-B", ...words], { env })).stdout.trim();
-}
+export const python = (...words) => pythonIn(setting("CLIENTS"), words);
+
+/**
+ * Does the same with DuckDB 1.5. Only that release states no sizes in its snapshots, and lists a
+ * delete file in the wrong partition.
+ * @param {...string} words
+ */
+export const pythonWithDuckdb1 = (...words) => pythonIn(setting("TOOLS"), words);
 
 /**
  * Returns the first one of enough free ports. The port after them stays taken until this process

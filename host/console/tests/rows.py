@@ -1,6 +1,6 @@
 """Lets an engine write tables, and prints the rows that it reads as JSON.
 
-Usage: rows.py pyiceberg|duckdb|spark|bucket URI
+Usage: rows.py pyiceberg|duckdb|stray|spark|bucket URI
 """
 
 import datetime as dt
@@ -123,13 +123,18 @@ def commit_refused_delete(table: Table) -> None:
     table.catalog.commit_table(table, (), (AddSnapshotUpdate(snapshot=snapshot), head))
 
 
-def with_duckdb() -> None:
+def attached_duckdb() -> duckdb.DuckDBPyConnection:
     duck = duckdb.connect()
     duck.sql("SET enable_progress_bar = false; SET TimeZone = 'UTC'; LOAD iceberg")
     duck.sql(
         f"""ATTACH 'lake' AS lake (TYPE iceberg, ENDPOINT '{URI}', AUTHORIZATION_TYPE 'none',
             REMOVE_FILES_ON_DELETE false)"""
     )
+    return duck
+
+
+def with_duckdb() -> None:
+    duck = attached_duckdb()
     for version in (2, 3):
         table = f"lake.shop.duck{version}"
         duck.sql(
@@ -143,6 +148,17 @@ def with_duckdb() -> None:
         duck.sql(f"DELETE FROM {table} WHERE id % 37 > 0")
         duck.sql(f"UPDATE {table} SET price = -price WHERE id < 100")
         expect(f"duck{version}", duck.sql(f"FROM {table}").to_arrow_table().to_pylist())
+    duck.sql(
+        """CREATE TABLE lake.shop.newer (f FLOAT, fine TIMESTAMP_NS, anything VARIANT)
+           WITH ('format-version' = 3);
+           INSERT INTO lake.shop.newer VALUES (0.1, '2024-01-02 03:04:05.123456789', 1::VARIANT);
+           ALTER TABLE lake.shop.newer ADD COLUMN n BIGINT DEFAULT 9007199254740993;
+           ALTER TABLE lake.shop.newer ADD COLUMN t TIMESTAMP DEFAULT '2020-01-01 00:00:00.5'"""
+    )
+
+
+def with_stray_delete() -> None:
+    duck = attached_duckdb()
     for statement in (
         "CREATE TABLE lake.shop.stray (kind INT, id INT) PARTITIONED BY (kind)",
         "INSERT INTO lake.shop.stray VALUES (1, 1), (1, 2)",
@@ -153,13 +169,6 @@ def with_duckdb() -> None:
     with suppress(duckdb.Error):
         duck.sql("DELETE FROM lake.shop.stray WHERE id = 2 AND kind < 3")
     commit_refused_delete(load_catalog("lake", uri=URI, warehouse="lake").load_table("shop.stray"))
-    duck.sql(
-        """CREATE TABLE lake.shop.newer (f FLOAT, fine TIMESTAMP_NS, anything VARIANT)
-           WITH ('format-version' = 3);
-           INSERT INTO lake.shop.newer VALUES (0.1, '2024-01-02 03:04:05.123456789', 1::VARIANT);
-           ALTER TABLE lake.shop.newer ADD COLUMN n BIGINT DEFAULT 9007199254740993;
-           ALTER TABLE lake.shop.newer ADD COLUMN t TIMESTAMP DEFAULT '2020-01-01 00:00:00.5'"""
-    )
 
 
 def delete_equal(session: SparkSession, name: str, partition: str, ids: list[int | None]) -> None:
@@ -222,6 +231,7 @@ def in_bucket() -> None:
 WRITERS = {
     "pyiceberg": with_pyiceberg,
     "duckdb": with_duckdb,
+    "stray": with_stray_delete,
     "spark": with_spark,
     "bucket": in_bucket,
 }

@@ -8,7 +8,9 @@ import { basename, join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { launch, Tab } from "./browser.js";
-import { Cluster, eventually, python, setting } from "./cluster.js";
+import { Cluster, eventually, python, pythonWithDuckdb1, setting } from "./cluster.js";
+
+const WRITERS = fileURLToPath(new URL("rows.py", import.meta.url));
 
 const cluster = new Cluster();
 const store = () => `http://127.0.0.1:${cluster.port + 5}`;
@@ -67,8 +69,7 @@ async function shown(table, query = "", catalog = "lake") {
 
 /** @param {string} engine */
 async function compare(engine, catalog = "lake") {
-  const script = fileURLToPath(new URL("rows.py", import.meta.url));
-  const printed = await python(script, engine, `http://127.0.0.1:${cluster.port + 4}`);
+  const printed = await python(WRITERS, engine, `http://127.0.0.1:${cluster.port + 4}`);
   const cases = JSON.parse(printed.slice(printed.lastIndexOf("\n") + 1));
   assert.notEqual(cases.length, 0);
   for (const { table, query, columns, rows } of cases) {
@@ -119,7 +120,8 @@ test("the first rows of a large file need only its first pages", async () => {
 
 test("rows that DuckDB has deleted or updated are gone", () => compare("duckdb"));
 
-test("a delete that DuckDB lists in another partition gives a reason and no row", async () => {
+test("a delete that DuckDB 1.5 lists in another partition gives a reason and no row", async () => {
+  await pythonWithDuckdb1(WRITERS, "stray", `http://127.0.0.1:${cluster.port + 4}`);
   const { note, rows } = await shown("stray");
   assert.deepEqual(rows, []);
   assert.match(note, /deletes rows of another partition/);
@@ -274,6 +276,7 @@ test("only a creator of catalogs may test a store, and only a permitted one", as
     (await tested("root", { location: `file://${cluster.folder}/fe1` })).error,
     /overlaps/,
   );
-  assert.match((await tested("root", { location: store() })).error, /must begin with/);
+  assert.match((await tested("root", { location: "http://127.0.0.1" })).error, /must begin with/);
+  assert.match((await tested("root", { location: store() })).error, /put the endpoint into/);
   assert.match((await tested("root", { location, endpoint: store() })).error, /unknown field/);
 });

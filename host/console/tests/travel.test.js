@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster, eventually, python } from "./cluster.js";
+import { Cluster, eventually, python, pythonWithDuckdb1 } from "./cluster.js";
 import { visit } from "./visit.js";
 
 const cluster = new Cluster();
@@ -25,7 +25,7 @@ orders.append(orders.scan(limit=5).to_arrow(), branch="audit")`;
 async function prepare() {
   await cluster.start(1, undefined, ["--sample"]);
   await cluster.sql("CREATE DATABASE lake.web", "ALTER TABLE lake.shop.products RENAME articles");
-  await python("-c", WRITE, `http://127.0.0.1:${cluster.port + 4}`);
+  await pythonWithDuckdb1("-c", WRITE, `http://127.0.0.1:${cluster.port + 4}`);
 }
 
 visit(cluster, prepare, (opened) => {
@@ -132,7 +132,7 @@ test("two points in time differ in created, renamed and changed tables", async (
   await tab.sees("dropped", tab.row("web.clicks"));
 });
 
-test("rows that DuckDB deleted are counted, and a rollback brings them back", async () => {
+test("rows that DuckDB 1.5 deleted are counted, and a rollback brings them back", async () => {
   await tab.go("lake", "lake", "web", "clicks");
   await shows(figure("Rows"), ["about 10"]);
   await shows(figure("Size"), ["not reported"]);
