@@ -13,6 +13,8 @@ use crate::table;
 const WASI: &str = "wasm32-wasip1";
 /// The target of a build that `quorate module pack` completes.
 const PLAIN: &str = "wasm32-unknown-unknown";
+/// A function of WASI that the adapters of release 0.5.0 and earlier lack.
+const CLOCK: &str = "clock_time_get";
 
 /// A component that was built.
 pub(super) struct Built {
@@ -27,8 +29,8 @@ struct Package {
     name: String,
     library: String,
     target_dir: PathBuf,
-    /// True if the manifest names the adapter that keeps WASI out of the component.
-    has_adapter: bool,
+    /// The adapter that keeps WASI out of the component, if the manifest names one.
+    adapter: Option<PathBuf>,
     /// True if the manifest asks to keep the builder's folders out of the component. Other crates
     /// keep their digests, which clusters may have under their versions.
     remaps_paths: bool,
@@ -50,13 +52,35 @@ pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
     let package = package(folder).await?;
     let has_tool =
         answer(command("cargo", folder).args(["component", "--version"])).await.is_some();
-    let (target, words) = if has_tool && package.has_adapter && has_target(folder, WASI).await {
-        (WASI, &["component", "build"][..])
-    } else if has_target(folder, PLAIN).await {
-        (PLAIN, &["build"][..])
-    } else {
+    if has_tool
+        && let Some(adapter) = &package.adapter
+        && has_target(folder, WASI).await
+    {
+        // An old adapter is tried first too: where it still works, the module keeps its digest.
+        let built = build_for(WASI, folder, &package).await;
+        if built.is_ok() || !is_old_adapter(&folder.join(adapter)) {
+            return built;
+        }
+        table::print_error(
+            "the crate's adapter may be too old for this Rust, so the next build does without it; \
+             `quorate module update-sdk` renews the adapter",
+        );
+    }
+
+    if !has_target(folder, PLAIN).await {
         bail!("the Rust target {PLAIN} is missing: install it with `rustup target add {PLAIN}`");
-    };
+    }
+    build_for(PLAIN, folder, &package).await
+}
+
+/// Returns whether an adapter answers only a part of WASI. A later Rust can import more than that
+/// part for the same source. The names of exports are plain text in the file.
+fn is_old_adapter(file: &Path) -> bool {
+    std::fs::read(file).is_ok_and(|bytes| !String::from_utf8_lossy(&bytes).contains(CLOCK))
+}
+
+async fn build_for(target: &str, folder: &Path, package: &Package) -> anyhow::Result<Built> {
+    let words = if target == WASI { &["component", "build"][..] } else { &["build"] };
     let words = [words, &["--release", "--lib", "--target", target]].concat();
     table::print_error(&format!("building {}: cargo {}", package.name, words.join(" ")));
     let mut cargo = command("cargo", folder);
@@ -133,7 +157,7 @@ impl Package {
             name: package["name"].as_str()?.to_owned(),
             library: library["name"].as_str()?.replace('-', "_"),
             target_dir: metadata["target_directory"].as_str()?.into(),
-            has_adapter: package["metadata"]["component"]["adapter"].is_string(),
+            adapter: package["metadata"]["component"]["adapter"].as_str().map(PathBuf::from),
             remaps_paths: package["metadata"]["quorate"]["remap-paths"] == true,
         })
     }

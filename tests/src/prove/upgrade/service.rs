@@ -32,6 +32,11 @@ pub fn publish(old: &Path, frontend: &Frontend) -> Result<()> {
     let project = folder.join(MODULE);
     fs::write(project.join("src/lib.rs"), include_str!("tally.rs"))?;
 
+    // Today's Rust imports more of WASI than the old adapter answers. Without an adapter, the old
+    // program builds in the same way whether or not this machine has `cargo component`.
+    let manifest = project.join("Cargo.toml");
+    fs::write(&manifest, fs::read_to_string(&manifest)?.replace("\nadapter = ", "\n# adapter = "))?;
+
     let mut shell = xtask::author_shell(&project)?;
     shell.args(["-c", "\"$0\" module --endpoints \"$1\" publish"]).arg(old).arg(frontend.rpc());
     Ended::of(shell.env("CARGO_TARGET_DIR", author::target(AUTHOR_FOLDER))).expect(0, &[]);
