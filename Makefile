@@ -250,7 +250,7 @@ test-releases: compile-tests  ## the data and the modules of the releases before
 	@$(call run_tests,releases)
 
 # The commit of the last release.
-release = d6275db0
+release = 87278d44
 
 test-upgrade: build  ## upgrades a cluster of the last release while clients write to the catalog and to a service
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)

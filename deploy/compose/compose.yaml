@@ -8,7 +8,7 @@
 name: quorate
 
 x-quorate: &quorate
-  image: quorate:0.6.0
+  image: quorate:0.7.0
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

@@ -10,7 +10,7 @@ name: quorate-module
 
 services:
   quorate:
-    image: quorate:0.6.0
+    image: quorate:0.7.0
     pull_policy: never
     # Only if the image is missing.
     build: {context: ../..}

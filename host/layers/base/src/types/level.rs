@@ -34,8 +34,10 @@ impl Level {
     /// The level of release 0.6.0.
     #[doc(hidden)]
     pub const NINTH: Self = Self(9);
+    /// The level of release 0.7.0.
+    pub const TENTH: Self = Self(10);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::NINTH;
+    pub const NEWEST: Self = Self::TENTH;
 }
 
 impl Default for Level {
