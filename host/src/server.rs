@@ -38,13 +38,11 @@ pub mod tasks;
 mod tuning;
 
 pub use apply::DurableApplier;
-#[doc(hidden)]
 pub use budget::{child_exceeds_memory, release_memory};
 pub use enter::user;
 pub use error::{RequiredAction, StartError};
 pub use identity::configure;
 pub use local::Local;
-#[doc(hidden)]
 pub use preflight::stored_modules;
 pub use preflight::{check_files, keep_short_name};
 pub use root_password::RootPassword;

@@ -77,16 +77,13 @@ pub use bind::{bind, placeholders};
 pub use error::{ErrorKind, ParseError};
 pub use lexer::tokens;
 pub use like::{LikePattern, like_match};
-#[doc(hidden)]
 pub use parser::{AbortStatement, ModuleRemedy, abort_statement};
-#[doc(hidden)]
 pub use parser::{CREATE_BRANCH, branch_grant};
 pub use parser::{ClockStatement, clock_statement, place_grants, unset_properties};
 pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};
 pub use quote::{quote_ident, quote_string};
 pub use redact::{is_catalog_property, is_secret_property, redacted};
 pub use script::{DUMP_WORDS, for_script, survives_dump};
-#[doc(hidden)]
 pub use split::called_name;
 pub use split::{begins_with_any, is_query, split};
 pub use token::{RESERVED, Token, TokenKind};

@@ -45,7 +45,6 @@ use crate::limits::{DEPTH_MAX, LIST_ITEMS_MAX, NEAR_CHARS_MAX};
 use crate::redact::has_secrets;
 use crate::token::{Token, TokenKind};
 
-#[doc(hidden)]
 pub use abort::{AbortStatement, ModuleRemedy, abort_statement};
 pub use catalog::{catalog_statement, catalog_statement_in};
 pub use cluster::{ClockStatement, clock_statement};

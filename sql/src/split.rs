@@ -61,7 +61,6 @@ pub fn begins_with_any(text: &str, keywords: &[&str]) -> bool {
 }
 
 /// Returns the name that follows `CALL`, if `text` begins with that word.
-#[doc(hidden)]
 pub fn called_name(text: &str) -> Option<String> {
     let mut tokens = Lexer::new(text).map_while(Result::ok);
     if !tokens.next()?.is_word("CALL") {

@@ -5,7 +5,6 @@
 //! says how to write the list of a release.
 
 mod commands;
-mod crates;
 mod header;
 mod names;
 mod proto;
@@ -93,8 +92,6 @@ fn write_list(version: &str) {
     let path = folder().join(format!("{version}.txt"));
     assert!(!path.exists(), "{} exists, and the list of a release never changes", path.display());
     let root = env::var_os(SOURCES).map_or_else(workspace, PathBuf::from);
-    let crates = crates::packed(&root);
-    fs::write(path.with_extension("crates"), crates).expect("the list can be written");
     let earlier: Lines =
         source::files(folder(), "txt").iter().flat_map(|it| read_list(it)).collect();
     let mut lines = &surface(&root, &program(), sdk::list_shown) - &earlier;

@@ -54,7 +54,6 @@ use std::num::NonZero;
 #[cfg(feature = "lake")]
 pub use bench::Appends;
 use clap::{Parser, Subcommand};
-#[doc(hidden)]
 pub use client::calls;
 pub use client::conversation::Conversation;
 pub use client::tls;
@@ -65,7 +64,6 @@ use futures_util::future::LocalBoxFuture;
 pub use lake::{Inventory, State, Table, clean_up};
 use quorate::config::secrets::Secrets;
 // Programs that depend on the package `quorate` find the server here too.
-#[doc(hidden)]
 pub use quorate::*;
 
 /// The paths of release 0.1.0.

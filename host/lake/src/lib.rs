@@ -25,7 +25,6 @@ mod branches;
 pub mod check;
 pub mod clean;
 mod copies;
-#[doc(hidden)]
 pub mod cutoff;
 mod forks;
 mod holds;

@@ -15,7 +15,6 @@ use rustix::fs::{Access, access};
 use walkdir::os::unix::MetadataExt as _;
 pub use warehouse::check_warehouse;
 
-#[doc(hidden)]
 pub use self::limits::check_limits;
 use super::{preflight, user};
 use crate::config::{Config, Port, TlsMode, has_data};
@@ -165,7 +164,6 @@ fn certificates(config: &Config, joins: bool) -> Vec<Finding> {
 }
 
 /// Tries the files in `tls_dir` with the other frontends that the data directory knows.
-#[doc(hidden)]
 pub async fn check_peers(config: &Config) -> Vec<Finding> {
     // The check of the files reports those that cannot be loaded.
     let Ok(tls) = Tls::new(config) else { return Vec::new() };

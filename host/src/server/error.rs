@@ -149,7 +149,6 @@ pub enum StartError {
 impl StartError {
     /// Returns whether a port or a path that seems to be a wrong setting can become usable by
     /// itself, because the frontend has run with that setting.
-    #[doc(hidden)]
     pub fn may_pass(&self, config: &Config) -> bool {
         match self {
             Self::Port { key, source, .. } => {

@@ -71,7 +71,6 @@ impl Local {
     }
 
     /// Waits until a module is active whose description `fits`.
-    #[doc(hidden)]
     pub async fn until_active(&self, fits: fn(&Description) -> bool) {
         let machine = self.cluster.machine();
         let mut applied = machine.subscribe();
@@ -81,7 +80,6 @@ impl Local {
     }
 
     /// Names routes at `rest_port` for metrics and logs. Only the first call counts.
-    #[doc(hidden)]
     pub fn name_routes(&self, routes: &'static [NamedRoute]) {
         self.sessions.requests().name_routes(routes);
     }

@@ -171,7 +171,6 @@ pub(super) fn registered_address(meta_dir: &Path) -> Option<IpAddr> {
 
 /// Returns the descriptions of the modules in a data directory, or `None` if its state cannot be
 /// read. Takes no lock. A frontend that runs may have more modules.
-#[doc(hidden)]
 pub fn stored_modules(meta_dir: &Path) -> Option<Vec<Description>> {
     let state = StateDirectories::peek(&meta_dir.join("state"))?;
     StateSummary::read(state.view()).ok()?.descriptions().ok()

@@ -52,13 +52,11 @@ pub trait DiskSpace: Send + Sync + 'static {
     fn look(&self, low_bytes: u64) -> Option<FreeSpace>;
 
     /// Measures what takes the room. May block.
-    #[doc(hidden)]
     fn usage(&self) -> Option<DiskUse> {
         None
     }
 
     /// Returns the limit at which the disk refuses writes although it shows free space.
-    #[doc(hidden)]
     fn hidden_limit(&self) -> Option<HiddenLimit> {
         None
     }

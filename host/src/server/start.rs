@@ -117,7 +117,6 @@ impl Frontend {
 
     /// Works as [`start`](Self::start), and calls `tell` with a sentence about each lasting step,
     /// such as the founding of a cluster. The step stays in force if the start fails afterwards.
-    #[doc(hidden)]
     pub async fn start_telling(
         options: StartOptions,
         stop: CancellationToken,

@@ -137,7 +137,6 @@ pub fn read_within<const N: usize>(
 
 /// Returns whether no reader of Avro can read a file. A file beyond the budget, or with an unknown
 /// compression, only has to end with its mark. A cut exactly between two blocks cannot be seen.
-#[doc(hidden)]
 pub fn is_damaged(file: &[u8], budget: &mut Budget) -> bool {
     let sync = file.strip_prefix(MAGIC).and_then(sync_mark);
     if sync.is_none_or(|sync| !file.ends_with(sync)) {

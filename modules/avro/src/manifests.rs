@@ -167,7 +167,6 @@ fn skip(schema: &Schema, input: &mut Input<impl BufRead>, of: usize) -> anyhow::
 ///
 /// # Errors
 /// If the compression fails.
-#[doc(hidden)]
 pub fn sketch(files: &[File]) -> anyhow::Result<Vec<u8>> {
     let field = |id: i64, of: Value| json!({ "field-id": id, "type": ["null", of] });
     let record = |fields: &[Value]| json!({ "type": "record", "name": "r", "fields": fields });

@@ -4,7 +4,6 @@ use crate::parser::{Parser, Result};
 
 /// The statement that aborts a committed command which no frontend can apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct AbortStatement {
     pub lsn: u64,
     pub remedy: Option<ModuleRemedy>,
@@ -13,7 +12,6 @@ pub struct AbortStatement {
 
 /// The way in which an abort takes the module of its command out of service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum ModuleRemedy {
     Rollback,
     Deactivate,
@@ -22,7 +20,6 @@ pub enum ModuleRemedy {
 /// Parses the statement. Returns `None` for a text that begins in another way.
 ///
 /// [`host_statement`](crate::host_statement) refuses this statement, because its type cannot grow.
-#[doc(hidden)]
 pub fn abort_statement(text: &str) -> Option<Result<AbortStatement>> {
     let mut is_abort = false;
     let parsed = Parser::whole(text, |parser| {

@@ -39,7 +39,6 @@ pub fn shared_folder() -> Option<PathBuf> {
 }
 
 /// Returns the path that a file of a data directory has in the shared folder.
-#[doc(hidden)]
 pub fn shared_path(file: &Path) -> Option<PathBuf> {
     Some(shared_folder()?.join(file.file_name()?))
 }
@@ -98,7 +97,6 @@ fn with_extension(folder: &Path, extensions: &[&str]) -> impl Iterator<Item = Pa
 }
 
 /// The right to compile a module. The lock also ends with its process.
-#[doc(hidden)]
 pub struct CompileLock {
     path: PathBuf,
     _file: File,
@@ -107,7 +105,6 @@ pub struct CompileLock {
 impl CompileLock {
     /// Waits while another thread or frontend compiles the module `name`, whose last compiled file
     /// will be `file` in a data directory. Returns `None` if no lock is needed or none can be had.
-    #[doc(hidden)]
     pub fn take(name: &str, file: &Path) -> Option<Self> {
         let result = shared_path(file).unwrap_or_else(|| file.to_owned());
         let path = result.with_file_name(format!("{name}.{LOCK}"));

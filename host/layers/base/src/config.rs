@@ -41,7 +41,6 @@ use std::time::Duration;
 
 use address::{AddressSettings, Machine, ThisMachine};
 pub use backups::BackupConfig;
-#[doc(hidden)]
 pub use budget::{Budget, Limit};
 use clap::ValueEnum;
 pub use dynamic::{DynamicConfig, SetError};
@@ -51,12 +50,10 @@ pub use file::{expand, parse, parse_option};
 pub use forms::is_unset;
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
-#[doc(hidden)]
 pub use last_run::{ADDRESS_KEYS, REGISTRY_SOURCE};
 pub use logs::LogSettings;
 pub use members::MemberSettings;
 use networks::{Network, Trusted};
-#[doc(hidden)]
 pub use proxies::Proxies;
 pub use starrocks::Foreign;
 pub use stop::StopDelay;
@@ -161,7 +158,6 @@ pub struct Config {
     /// The memory for documents of modules that were read or written, in bytes. Default 64 MiB.
     pub document_cache_bytes: u64,
     /// The memory for rows of the state that were read lately, in bytes. Default 256 MiB.
-    #[doc(hidden)]
     pub row_cache_bytes: usize,
     /// A file with keys and endpoints of object stores, as lines `NAME=value`. It overrides the
     /// environment and is read again when it changes. Default: none.
@@ -199,7 +195,6 @@ pub struct Config {
     /// already joined. Elections and replication do not depend on clocks.
     pub max_clock_delta: Duration,
     /// The limits of the machine. On a small one they lower the defaults of sizes.
-    #[doc(hidden)]
     pub budget: Budget,
     /// The settings from which the other fields were derived.
     settings: Settings,
@@ -242,7 +237,6 @@ pub struct ConfigError {
 
 impl ConfigError {
     /// Removes the values that seem to be secrets from the message.
-    #[doc(hidden)]
     pub fn without_secrets(self, settings: &Settings) -> Self {
         Self { message: secrets::Secrets::of_settings(settings).hide(&self.message), ..self }
     }
@@ -379,14 +373,12 @@ impl Config {
     }
 
     /// Returns the value of `login_without_majority_seconds`, if it is set.
-    #[doc(hidden)]
     pub fn login_without_majority(&self) -> Option<Duration> {
         let seconds = Value::of(&self.settings, "login_without_majority_seconds");
         seconds.text().parse().ok().map(Duration::from_secs)
     }
 
     /// Returns the value of `console_rows`.
-    #[doc(hidden)]
     pub fn console_rows(&self) -> bool {
         Value::of(&self.settings, "console_rows").text() == "true"
     }

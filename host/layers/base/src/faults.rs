@@ -29,12 +29,10 @@ pub const MACHINE_ID: &str = "QUORATE_MACHINE_ID";
 /// The environment variable that poisons the commands of modules whose payload contains a text:
 /// `stall:TEXT` makes them fail as a fault of the engine does, `end:TEXT` ends the process, and
 /// `hang:TEXT` never returns.
-#[doc(hidden)]
 pub const POISON: &str = "QUORATE_POISON";
 
 /// The environment variable that names a kind of read which live queries do not record: `key`,
 /// `range`, `caller` or `accounts`.
-#[doc(hidden)]
 pub const UNRECORDED_READ: &str = "QUORATE_UNRECORDED_READ";
 
 /// All crash points, grouped by operation.
@@ -178,40 +176,28 @@ pub enum Repair {
     /// A leader whose entries do not commit says so, and hands over.
     StuckLeaderYields,
     /// A majority confirms the LSN of each linearizable read.
-    #[doc(hidden)]
     ConfirmedReads,
     /// The answer to a heartbeat waits for no slow disk.
-    #[doc(hidden)]
     PromptHeartbeats,
     /// Bytes that arrive count as a sign of life.
-    #[doc(hidden)]
     Receipts,
     /// A frontend that has promised to wait for an abort does not apply the entry.
-    #[doc(hidden)]
     HeldEntries,
     /// An abort is refused while a frontend that may have answered clients does not wait.
-    #[doc(hidden)]
     FormerLeadersWait,
     /// The host compares the types with which a migration reads and writes.
-    #[doc(hidden)]
     AuditedMigrations,
     /// A version that skips a conversion is refused.
-    #[doc(hidden)]
     WholeChains,
     /// The host compares the payloads of waiting jobs.
-    #[doc(hidden)]
     ComparedJobs,
     /// A change of an encoding by hand needs the token.
-    #[doc(hidden)]
     UnprovenAsks,
     /// A rollback that loses values needs the token.
-    #[doc(hidden)]
     LossyRollbackAsks,
     /// No message of a leader that cannot be called ends a pre-vote.
-    #[doc(hidden)]
     LastingPreVotes,
     /// A leader whose successor does not take over steps down.
-    #[doc(hidden)]
     FailedHandoverEnds,
 }
 
@@ -221,7 +207,6 @@ pub fn take_out(repair: Option<Repair>) {
 }
 
 /// Returns whether the frontends on this thread lack a repair.
-#[doc(hidden)]
 pub fn lacks(repair: Repair) -> bool {
     ENABLED && LACKING.get() == Some(repair)
 }
@@ -233,7 +218,6 @@ thread_local! {
 }
 
 /// Lets the commands of modules in one entry fail on this thread, or none.
-#[doc(hidden)]
 pub fn poison_entry(lsn: Option<u64>) {
     POISONED_LSN.set(lsn);
 }
@@ -242,7 +226,6 @@ pub fn poison_entry(lsn: Option<u64>) {
 ///
 /// # Errors
 /// The reason of the fault.
-#[doc(hidden)]
 pub fn meet_poison(lsn: u64, payload: &[u8]) -> Result<(), String> {
     static SETTING: OnceLock<Option<String>> = OnceLock::new();
     const REASON: &str = "a simulated defect of the engine";
@@ -284,7 +267,6 @@ pub fn clock_offset_us() -> i64 {
 }
 
 /// Returns a function that returns the whole offset of the wall clock, in microseconds.
-#[doc(hidden)]
 pub fn clock_offsets() -> impl Fn() -> i64 {
     let (fixed_us, file) = (clock_offset_us(), variable(CLOCK_OFFSET_FILE));
     let read = |file: &String| std::fs::read_to_string(file).ok()?.trim().parse::<i64>().ok();

@@ -25,7 +25,6 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-#[doc(hidden)]
 pub use entry::TLS_REQUIRED;
 use entry::secured;
 use futures_util::{Stream, StreamExt};

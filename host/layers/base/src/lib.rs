@@ -8,18 +8,14 @@
 
 pub mod compile_cache;
 pub mod config;
-#[doc(hidden)]
 pub mod contract;
 pub mod faults;
 pub mod incoming;
-#[doc(hidden)]
 pub mod logging;
 pub mod outside;
-#[doc(hidden)]
 pub mod prometheus;
 pub mod proto;
 pub mod security;
 #[cfg(any(test, feature = "fault-injection"))]
-#[doc(hidden)]
 pub mod testing;
 pub mod types;

@@ -29,7 +29,6 @@ const fn crate_length(module: &str) -> usize {
     length
 }
 
-#[doc(hidden)]
 #[macro_export]
 macro_rules! log_target {
     () => {{
@@ -43,7 +42,6 @@ macro_rules! log_target {
     }};
 }
 
-#[doc(hidden)]
 #[macro_export]
 macro_rules! log_line {
     ($level:ident, target: $target:expr, $($rest:tt)+) => {
@@ -58,25 +56,21 @@ macro_rules! log_line {
     };
 }
 
-#[doc(hidden)]
 #[macro_export]
 macro_rules! log_debug {
     ($($all:tt)+) => { $crate::log_line!(DEBUG, $($all)+) };
 }
 
-#[doc(hidden)]
 #[macro_export]
 macro_rules! log_info {
     ($($all:tt)+) => { $crate::log_line!(INFO, $($all)+) };
 }
 
-#[doc(hidden)]
 #[macro_export]
 macro_rules! log_warn {
     ($($all:tt)+) => { $crate::log_line!(WARN, $($all)+) };
 }
 
-#[doc(hidden)]
 #[macro_export]
 macro_rules! log_error {
     ($($all:tt)+) => { $crate::log_line!(ERROR, $($all)+) };

@@ -16,7 +16,6 @@ pub use error::CallError;
 use http_body_util::BodyExt;
 use object_store::client::{HttpError, HttpRequest, HttpResponse, HttpResponseBody, HttpService};
 use proxies::Proxies;
-#[doc(hidden)]
 pub use proxies::is_loopback;
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, ClientBuilder, Method, Proxy, RequestBuilder, StatusCode, Url};
@@ -50,13 +49,9 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// False if a redirection is the answer.
     pub follows_redirects: bool,
-    #[doc(hidden)]
     pub timeout: Duration,
-    #[doc(hidden)]
     pub ca_setting: String,
-    #[doc(hidden)]
     pub proxies: Arc<Proxies>,
-    #[doc(hidden)]
     pub store: Option<store::Settings>,
 }
 

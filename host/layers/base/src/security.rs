@@ -42,7 +42,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use arc_swap::ArcSwapOption;
 pub use certificate::PeerCertificate;
 use credentials::{Credentials, PEER_PROTOCOL};
-#[doc(hidden)]
 pub use faults::{TlsEffect, TlsFault};
 use files::Files;
 pub use files::{CA, NODE, SECRET};
@@ -56,7 +55,6 @@ use tokio::net::TcpStream;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
-#[doc(hidden)]
 pub use trial::PeerAnswer;
 
 use crate::config::{ADDRESS_KEYS, Config, ConfigError, Port, TlsMode, TlsSettings};
@@ -73,7 +71,6 @@ const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Returns the addresses of the other frontends.
-#[doc(hidden)]
 pub type PeerList = dyn Fn() -> Vec<Address> + Send + Sync;
 
 /// The TLS of one frontend.
@@ -164,13 +161,11 @@ impl Tls {
     }
 
     /// Returns the reasons for which others would refuse the files in use.
-    #[doc(hidden)]
     pub fn faults(&self) -> Vec<TlsFault> {
         self.current.load_full().map(|current| current.faults.clone()).unwrap_or_default()
     }
 
     /// Tries changed files with these frontends before it uses them, as long as the list exists.
-    #[doc(hidden)]
     pub fn consult(&self, peers: &Arc<PeerList>) {
         *self.peers.lock() = Some(Arc::downgrade(peers));
     }
@@ -254,7 +249,6 @@ impl Tls {
     }
 
     /// Returns why the last attempt to use TLS with another frontend has failed, if it has.
-    #[doc(hidden)]
     pub fn call_problem(&self, to: &Address) -> Option<String> {
         self.calls.problem(to)
     }

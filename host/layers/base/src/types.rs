@@ -4,7 +4,6 @@
 //! which the macros of [`quorate_wire`] define below the type. Formats that may be extended begin
 //! with a version byte.
 
-#[doc(hidden)]
 pub mod abort;
 mod account;
 mod address;
@@ -12,7 +11,6 @@ mod any_command;
 mod backoff;
 mod call_batch;
 mod caller;
-#[doc(hidden)]
 pub mod cancel;
 mod command;
 mod consensus;
@@ -31,11 +29,9 @@ mod outcome;
 mod pages;
 mod problem;
 mod raft_type;
-#[doc(hidden)]
 mod read_set;
 mod room;
 mod time;
-#[doc(hidden)]
 pub mod timekeeping;
 mod view;
 pub mod wording;
@@ -45,11 +41,8 @@ pub use account::{
     AccountCommand, AccountName, Granted, GranteeName, Role, RoleNames, Token, User, Verifier,
 };
 pub use address::{Address, AddressError};
-#[doc(hidden)]
 pub use any_command::{AnyAction, AnyCommand, IdempotencyKey, KeyedCommand};
-#[doc(hidden)]
 pub use backoff::Backoff;
-#[doc(hidden)]
 pub use call_batch::{BatchCommand, BatchResults, BatchedCall, CallBatch};
 pub use caller::Caller;
 pub use cancel::Cancel;
@@ -59,7 +52,6 @@ pub use consensus::{
     TypeConfig, Vote,
 };
 pub use entry::{Batch, BatchHeader, BatchReply, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX};
-#[doc(hidden)]
 pub use event_position::EventPosition;
 pub use external::{
     ExternalCommand, ExternalUser, Group, Integration, Properties, PublicKey, Published,
@@ -81,9 +73,7 @@ pub use outcome::{Outcome, Rejection};
 pub use pages::Pages;
 pub use problem::{FrontendProblem, FrontendProblemKind};
 pub use raft_type::{RaftType, decode_entry, encode_entry};
-#[doc(hidden)]
 pub use read_set::{KeyRange, READ_RANGES_MAX, ReadRecorder, ReadSet, Reads, RecordingView};
-#[doc(hidden)]
 pub use room::Room;
 pub use time::{format_time, wall_clock_us};
 pub use view::{Pairs, Range, Scan, View, ViewError};
@@ -91,5 +81,4 @@ pub use writes::{Writes, size_of_writes};
 
 /// The stack of a thread that applies the log. It is address space, of which only a deep recursion
 /// of a module uses much.
-#[doc(hidden)]
 pub const APPLY_THREAD_STACK_BYTES: usize = 48 << 20;

@@ -46,7 +46,6 @@ pub(crate) use proofs::Authenticated;
 pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
 use quick_cache::sync::Cache;
 use quorate_wire::{Failure, errors};
-#[doc(hidden)]
 pub use source::ACCOUNTS_AGE_MAX;
 pub use source::AccountSource;
 pub use token::new_api_token;

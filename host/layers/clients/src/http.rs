@@ -18,7 +18,6 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use axum::{Json, Router, middleware};
 pub use entrance::{Entrance, serve, serve_entrance};
-#[doc(hidden)]
 pub use entrance::{front, serve_behind};
 use quorate_sql::ClusterStatement;
 use serde::Deserialize;

@@ -39,12 +39,10 @@ mod diagnostics;
 mod execute;
 #[cfg(test)]
 pub(crate) mod fake;
-#[doc(hidden)]
 pub mod front;
 mod http;
 mod identity;
 mod kept;
-#[doc(hidden)]
 pub mod lasting;
 mod line_queue;
 mod live;
@@ -63,10 +61,8 @@ mod steps;
 mod tally;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod trace;
 mod variables;
-#[doc(hidden)]
 mod watch;
 pub mod web;
 
@@ -75,7 +71,6 @@ use std::time::Duration;
 
 use answer::Transaction;
 pub(crate) use application::HostRoute;
-#[doc(hidden)]
 pub use application::{ActiveModule, Application, BATCH_CALLS_MAX, BATCH_PATH, types_in};
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
@@ -88,7 +83,6 @@ use identity::Identity;
 pub use kept::{keep, keep_with};
 pub use line_queue::LineQueue;
 pub(crate) use live::{ERROR_EVENT, POSITION_EVENT};
-#[doc(hidden)]
 pub use live::{LiveBatch, LiveEvent};
 pub use permission::AllOf;
 pub(crate) use permission::{require, while_permitted};
@@ -110,7 +104,6 @@ pub use steps::{FollowUp, Step, Steps};
 pub use tally::Counted;
 use tokio_util::sync::CancellationToken;
 use variables::{SessionValues, Values};
-#[doc(hidden)]
 pub use watch::{LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
 

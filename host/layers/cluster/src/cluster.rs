@@ -40,12 +40,9 @@
 //! `membership::admission` checks a frontend that wants to join. Frontends ask each other for their
 //! status and never write it to the log, so an idle cluster writes nothing.
 
-#[doc(hidden)]
 pub mod aborts;
-#[doc(hidden)]
 pub mod changes;
 mod connections;
-#[doc(hidden)]
 pub mod copies;
 mod documents;
 mod due;
@@ -159,7 +156,6 @@ impl Cluster {
 
     /// Makes new installations of modules on this frontend wait until the guard is dropped. Returns
     /// none while an installation runs.
-    #[doc(hidden)]
     pub fn pause_installations(&self) -> Option<RwLockWriteGuard<'_, ()>> {
         self.inner.installations.try_write().ok()
     }
@@ -389,7 +385,6 @@ impl Cluster {
     ///
     /// # Errors
     /// If the work panicked, or the frontend shuts down.
-    #[doc(hidden)]
     pub async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,

@@ -52,16 +52,12 @@ pub use listing::ListedPart;
 pub use location::{Location, Scheme};
 pub use memory::MemoryDocuments;
 pub use optional::OPTIONAL_TIME;
-#[doc(hidden)]
 pub use optional::READS_MAX;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
-#[doc(hidden)]
 pub use survey::SURVEY_TIME;
-#[doc(hidden)]
 pub use tentative::Tentative;
 
-#[doc(hidden)]
 pub use self::engine_keys::unknown_delegation;
 
 /// Maximum size of a document in bytes.

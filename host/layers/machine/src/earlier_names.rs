@@ -4,7 +4,6 @@ use crate::state_machine::{Machine, MachineView};
 use crate::types::{Level, Levels, NodeId};
 use crate::wasm::Runtime;
 
-#[doc(hidden)]
 impl MachineView {
     pub fn epoch(&self) -> Level {
         self.level()
@@ -15,14 +14,12 @@ impl MachineView {
     }
 }
 
-#[doc(hidden)]
 impl Machine {
     pub fn epochs(&self) -> Levels {
         self.levels()
     }
 }
 
-#[doc(hidden)]
 impl Runtime {
     pub fn epochs(&self) -> Levels {
         self.levels()

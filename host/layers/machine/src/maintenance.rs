@@ -28,7 +28,6 @@ pub mod shadow;
 mod thread;
 
 pub use catch_up::catch_up;
-#[doc(hidden)]
 pub use catch_up::catch_up_marked;
 pub use error::MaintenanceError;
 pub use recovery::{

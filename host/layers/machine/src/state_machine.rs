@@ -81,35 +81,25 @@ pub use apply::{
 use arc_swap::ArcSwap;
 pub use breaking::{Noticed, noticed};
 use bytes::Bytes;
-#[doc(hidden)]
 pub use call_counts::{CallCounter, CallFigures, OTHER_CALL};
-#[doc(hidden)]
 pub use changes::RecordedEvent;
 pub use changes::{
     BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX, Before, CHANGE_FEED, Change, ChangeBody,
     ChangeCursor, ChangesError, EntryChanges, OFF,
 };
-#[doc(hidden)]
 pub use command_indexes::AnsweredCommand;
 pub use compare::{Compared, DIFFERENCES_MAX, Difference, compare};
-#[doc(hidden)]
 pub use crash_marker::CrashMarker;
-#[doc(hidden)]
 pub use culprit::Culprit;
 use digest_barriers::DigestBarriers;
 pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
-#[doc(hidden)]
 pub use gate::Blocked;
-#[doc(hidden)]
 pub use idempotency::{KeptAnswer, UsedKey};
 pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
-#[doc(hidden)]
 pub use layout::{RowChange, Weight};
 pub use mark::read_mark;
-#[doc(hidden)]
 pub use module_fuel::MODULE_FUEL;
-#[doc(hidden)]
 pub use module_quota::MODULE_QUOTA;
 use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
@@ -128,7 +118,6 @@ use requests::Requests;
 pub use requests::{
     CLIENTS_MAX, OUTCOMES_MAX, OUTCOMES_PER_CLIENT_MAX, REPLY_BYTES_KEPT_MAX, kept as remembered,
 };
-#[doc(hidden)]
 pub use rollback::RowPlan;
 pub use signature::{REQUIRE as REQUIRE_SIGNATURES, SIGNATURE_BYTES_MAX, Signed, TRUSTED_KEYS};
 pub use summary::StateSummary;
@@ -136,9 +125,7 @@ use tokio::sync::watch;
 pub use traps::TrapSite;
 pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
 pub use work::{BYTE_WORK, Spent, WorkKind};
-#[doc(hidden)]
 pub use work::{Tried, UserWork, excess};
-#[doc(hidden)]
 pub use write_watch::{WATCHED_KEYS_MAX, WriteWatch};
 
 use crate::storage::state::{StateError, StateStore};

@@ -34,7 +34,6 @@ mod commit_rule;
 mod compiler;
 mod depth;
 mod description;
-#[doc(hidden)]
 pub mod dialect;
 mod engine;
 mod entry;
@@ -71,13 +70,11 @@ pub use abi::{ClientSession, Request, Verdict};
 pub use accounts::{AccountLookup, CallAccounts};
 pub use artefact::attach_artefacts;
 use artefact::limit::{Cache, CacheLimits};
-#[doc(hidden)]
 pub use call::EvaluationNotes;
 pub use call::{Effects, EntryContext, Event, JobChange};
 pub use call_error::{Fault, ReadError};
 use compiler::start_compiler;
 use dialect::Dialect;
-#[doc(hidden)]
 pub use engine::READ_THREAD_STACK_BYTES;
 pub use engine::{Codegen, FUEL_MAX, MEMORY_BYTES_MAX, STACK_BYTES};
 use engine::{Purpose, Target};
@@ -96,7 +93,6 @@ pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
 use prices::PriceList;
 pub use priority::lower_priority;
-#[doc(hidden)]
 pub use program::thread_time;
 pub use read::{Page, ReadCall};
 pub use round::{Asked, Given, ReadAs};

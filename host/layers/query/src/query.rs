@@ -58,14 +58,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-#[doc(hidden)]
 pub use function::string;
 pub use listing::list;
 pub use memory::{Held, Memory};
 use quorate_wire::{Column, Constraint, Failure, Place, Relation, RelationName, Rows, Value};
-#[doc(hidden)]
 pub use table::size;
-#[doc(hidden)]
 pub use zone::Zone;
 
 use crate::types::Cancel;
@@ -111,13 +108,11 @@ pub trait Relations: Send + Sync {
 
     /// Returns the number of first columns by whose values the rows of a scan ascend, if the scan
     /// has constraints on these columns. Texts ascend by their bytes.
-    #[doc(hidden)]
     fn sorted_columns(&self, _relation: &Relation, _constrained: &[usize]) -> usize {
         0
     }
 
     /// Returns the cursor from which such a scan has its rows in the opposite order, if it can.
-    #[doc(hidden)]
     fn descending_cursor(&self, _relation: &Relation) -> Option<&'static [u8]> {
         None
     }

@@ -55,7 +55,6 @@ mod wire;
 mod tests;
 
 pub use apply::{Apply, ApplyError, LogBarrier};
-#[doc(hidden)]
 pub use clock::{AgreedClock, Verdict};
 pub use config::{Profile, Timing};
 pub use contact::Contact;
@@ -67,15 +66,12 @@ pub use network::{
     Called, Dial, GrpcChannel, MESSAGE_BYTES_MAX, SecureTcp, Tcp, Transport, server,
 };
 pub use node::{MemberError, Node, NodeOptions, NodeStatus, StartError};
-#[doc(hidden)]
 pub use pace::Pace;
 pub use proposer::{Active, ProposeError, Proposer, Stamp};
 pub use read_index::{ReadError, ReadIndex};
-#[doc(hidden)]
 pub use receipts::Metered;
 pub use route::{ROUTE_KEY, RouteCheck};
 pub use service::{PeerService, Service};
-#[doc(hidden)]
 pub use snapshot::Needs;
 pub use snapshot::{IDLE_TIMEOUT, RATE_MAX, TRANSFERS_MAX};
 pub use stages::{StageCounts, WriteStages};

@@ -38,7 +38,6 @@ pub use directory::{
     DataDirectory, DirectoryError, HeldDirectory, Identity, Note, Notes, PidFile, QuarantineMove,
 };
 pub use disk_error::{DiskError, StorageErrorKind};
-#[doc(hidden)]
 pub use folder::discard;
 pub use log::{Log, LogError, LogOptions, RocksLogDevice};
 pub use record::Damage;

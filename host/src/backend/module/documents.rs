@@ -337,7 +337,6 @@ impl Services {
     }
 
     /// Deletes the documents of a command that has surely changed nothing.
-    #[doc(hidden)]
     pub fn discard(&self, written: &Written) {
         self.documents.discard(written.own.clone());
     }

@@ -28,7 +28,6 @@ pub(super) fn check(config: &Config) -> Vec<Finding> {
 ///
 /// # Errors
 /// If the start would run out of threads, and hang or abort.
-#[doc(hidden)]
 pub fn check_limits(config: &Config) -> Result<Vec<String>, String> {
     if let Some((Verdict::Failed, text)) = config.budget.threads.map(thread_limit) {
         return Err(text);

@@ -21,7 +21,6 @@ mod types;
 mod value;
 
 pub use checker::Scrutiny;
-#[doc(hidden)]
 pub use types::{ObjectMembers, Shape};
 pub use value::{Correction, Lazy as Document};
 

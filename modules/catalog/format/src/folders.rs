@@ -83,12 +83,10 @@ pub fn resolve(location: &str) -> Result<String, Refusal> {
 /// The beginning of a URL as a client writes it. Engines compare locations as texts and choose a
 /// file system by the scheme, so they get the spelling that was chosen.
 #[derive(Clone, Copy, Default)]
-#[doc(hidden)]
 pub struct Spelling(Option<(&'static str, &'static str)>);
 
 impl Spelling {
     /// Returns the spelling of a location. One that the host cannot read counts as the normal one.
-    #[doc(hidden)]
     pub fn of(location: &str) -> Self {
         Self(match location.split_once(":/") {
             Some(("file", path)) if !path.starts_with('/') => Some(("file:", "file://")),
@@ -98,14 +96,12 @@ impl Spelling {
     }
 
     /// Returns a URL of the same storage in this spelling. `url` is in [`normal`] form.
-    #[doc(hidden)]
     pub fn write(self, url: &str) -> String {
         let spell = |(own, normal): (&str, &str)| Some([own, url.strip_prefix(normal)?].concat());
         self.0.and_then(spell).unwrap_or_else(|| url.to_owned())
     }
 
     /// Returns the normal form of a URL that [`write`](Self::write) has returned.
-    #[doc(hidden)]
     pub fn undo(url: &str) -> String {
         Self(Self::of(url).0.map(|(own, normal)| (normal, own))).write(url)
     }
@@ -140,7 +136,6 @@ pub fn of_namespace(warehouse: &str, levels: &[String]) -> String {
 
 /// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not
 /// create them. Object stores have no folders.
-#[doc(hidden)]
 pub fn empty_folders(location: &str) -> Vec<(String, Vec<u8>)> {
     let location = resolve(location).ok().filter(|url| url.starts_with("file:"));
     let inner =

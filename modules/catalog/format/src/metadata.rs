@@ -16,53 +16,41 @@
 //! 3). Where they are silent, tables behave as those of the reference implementation, because
 //! clients rely on it. The texts of errors are also the ones that clients know.
 
-#[doc(hidden)]
 pub mod accepted;
 mod additions;
 mod append;
 mod branches;
 mod change;
-#[doc(hidden)]
 pub mod checked;
-#[doc(hidden)]
 pub mod columns;
 mod commit;
 mod create;
 mod effects;
 mod error;
-#[doc(hidden)]
 pub mod evidence;
 mod expiry;
 pub(crate) mod facts;
 mod gzip;
 mod heads;
 mod holds;
-#[doc(hidden)]
 pub mod json;
-#[doc(hidden)]
 pub mod long_values;
-#[doc(hidden)]
 pub mod mapping;
 mod needs;
 mod order;
 pub mod outline;
 mod partition;
 pub mod properties;
-#[doc(hidden)]
 pub mod proven;
 mod replace;
 mod requirement;
-#[doc(hidden)]
 pub mod retained_snapshots;
 mod schema;
 mod shapes;
 mod snapshot;
 mod streaming;
-#[doc(hidden)]
 pub mod structure;
-#[doc(hidden)]
 pub mod summary;
-#[doc(hidden)]
 pub mod summary_extension;
 mod table;
 #[cfg(test)]
@@ -72,13 +60,10 @@ mod types;
 mod view;
 
 pub use append::{Append, Rebased, rebased_request};
-#[doc(hidden)]
 pub use change::table_merge;
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
-#[doc(hidden)]
 pub use commit::ALL_UPDATES;
-#[doc(hidden)]
 pub use commit::Cleanup;
 pub use commit::{Commit, Identifier};
 pub use create::NewTable;
@@ -93,7 +78,6 @@ pub use order::{SortField, SortOrder};
 pub use partition::{PartitionField, PartitionSpec};
 pub use schema::Schema;
 pub use snapshot::{Snapshot, SnapshotFacts, SnapshotRef};
-#[doc(hidden)]
 pub use streaming::streaming_writers;
 pub use summary::{PropertyChange, SnapshotSummary, Summary};
 pub use table::{Cold, Numbered, Table};

@@ -45,38 +45,30 @@ use crate::state::restore::covers::UndoLimit;
 use crate::state::rules::refusals::Refused;
 
 mod authors;
-#[doc(hidden)]
 pub mod branches;
 mod commit;
 mod creators;
 mod folder_sharing;
 mod folders;
 mod harmful;
-#[doc(hidden)]
 pub mod holds;
-#[doc(hidden)]
 pub mod incarnations;
 mod maintenance;
-#[doc(hidden)]
 pub mod merge;
 mod moments;
 mod names;
 mod objects;
 mod privileges;
 mod protection;
-#[doc(hidden)]
 pub mod publication;
 mod ref_privileges;
 mod replacements;
-#[doc(hidden)]
 pub mod restore;
 mod returns;
 mod rules;
-#[doc(hidden)]
 pub mod times;
 mod warnings;
 mod weakening;
-#[doc(hidden)]
 pub mod webhooks;
 
 /// Runs a command at its position in the log.
@@ -151,7 +143,6 @@ pub fn run(
 }
 
 /// The result of a command on a draft.
-#[doc(hidden)]
 pub struct Rehearsal {
     pub reply: Result<Reply, Refusal>,
     /// The commit rule that has refused the command.
@@ -161,7 +152,6 @@ pub struct Rehearsal {
 }
 
 /// Works as [`run`], for a draft that nothing reads afterwards.
-#[doc(hidden)]
 pub fn rehearse(context: &Context, draft: &mut Draft<'_>, command: Command) -> Rehearsal {
     let seen = creators::presumed(&command.action);
     rehearse_with(context, draft, command, &seen)

@@ -13,24 +13,19 @@
 //! - *moment*: a point in time of a catalog, such as `lake@month_end`
 //! - *draft*: a view of the state that collects writes without storing them
 
-#[doc(hidden)]
 pub mod branches;
 pub mod check;
 pub mod holds;
 pub mod http;
 pub mod inventory;
 pub mod maintenance;
-#[doc(hidden)]
 pub mod merge;
 pub mod moments;
-#[doc(hidden)]
 pub mod pairs;
 mod parts;
 pub mod restore;
 pub mod rules;
 pub mod search;
 pub mod sql;
-#[doc(hidden)]
 pub mod upgrade;
-#[doc(hidden)]
 pub mod webhooks;

@@ -40,7 +40,6 @@ mod evidence;
 mod expiry;
 mod finish;
 mod foreign;
-#[doc(hidden)]
 pub mod holds;
 mod load;
 mod meaning;
@@ -53,7 +52,6 @@ mod rows;
 mod source;
 mod staging;
 mod stray_deletes;
-#[doc(hidden)]
 pub mod table_merge;
 mod transaction;
 pub(crate) mod unchecked;

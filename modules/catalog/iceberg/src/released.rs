@@ -13,7 +13,6 @@ pub mod metadata;
 pub mod prepare;
 pub mod restore;
 pub mod rules;
-#[doc(hidden)]
 pub mod twin;
 
 pub use super::format::{names, refusal};

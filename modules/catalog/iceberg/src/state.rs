@@ -9,7 +9,6 @@ use crate::shared::grants::Access;
 
 pub mod answer;
 pub mod appends;
-#[doc(hidden)]
 pub mod branches;
 pub mod changes;
 pub(crate) mod client_settings;
@@ -21,7 +20,6 @@ pub mod holds;
 pub mod keys;
 pub mod lifecycle;
 pub mod maintenance;
-#[doc(hidden)]
 pub mod merge;
 pub mod model;
 pub mod moments;
@@ -36,7 +34,6 @@ pub mod restore;
 pub mod rules;
 pub mod sql_names;
 pub(crate) mod times;
-#[doc(hidden)]
 pub mod webhooks;
 
 /// A namespace with its warehouse.

@@ -25,13 +25,11 @@ use catalog_shared as shared;
 
 mod apply;
 pub mod bin;
-#[doc(hidden)]
 pub mod check;
 mod clock;
 pub mod colocation;
 mod command;
 mod define;
-#[doc(hidden)]
 pub mod keys;
 pub mod model;
 mod query;

@@ -6,7 +6,6 @@ use crate::lexer::Lexer;
 use crate::parser::Parser;
 
 /// The privilege to create branches and tags of a catalog.
-#[doc(hidden)]
 pub const CREATE_BRANCH: &str = "CREATE BRANCH";
 
 /// Parses a `GRANT` or `REVOKE` that lists [`CREATE_BRANCH`]. The result has only the other
@@ -15,7 +14,6 @@ pub const CREATE_BRANCH: &str = "CREATE BRANCH";
 /// # Errors
 ///
 /// Fails if such a statement does not follow the grammar.
-#[doc(hidden)]
 pub fn branch_grant(text: &str) -> Result<Option<GrantObject>, ParseError> {
     let mut head = Lexer::new(text).map_while(Result::ok).take_while(|it| !it.is_word("ON"));
     let is_grant = head.next().is_some_and(|verb| verb.is_any(&["GRANT", "REVOKE"]));

@@ -6,13 +6,11 @@ use super::{Config, ConfigError, Settings, Value};
 
 impl Config {
     /// Returns whether `allowed_origins` has the value of a header `Origin`.
-    #[doc(hidden)]
     pub fn allows_origin(&self, origin: &str) -> bool {
         origins(&self.settings).is_ok_and(|allowed| allowed.iter().any(|it| it == origin))
     }
 
     /// Returns the value of `max_event_streams`.
-    #[doc(hidden)]
     pub fn max_event_streams(&self) -> usize {
         max_event_streams(&self.settings).expect("the value was checked")
     }

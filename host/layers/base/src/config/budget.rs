@@ -123,7 +123,6 @@ fn is_set(settings: &Settings, key: &str) -> bool {
     settings.get(key).is_some_and(|it| !forms::is_unset(key, &it.value))
 }
 
-#[doc(hidden)]
 impl Config {
     /// Returns the size of a file of `fe.log`. It follows the budget also if the audit log does
     /// not.

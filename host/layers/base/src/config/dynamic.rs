@@ -98,7 +98,6 @@ impl Config {
     }
 
     /// Returns whether somebody has given the key with this name a value.
-    #[doc(hidden)]
     pub fn is_set(&self, name: &str) -> bool {
         self.settings.contains_key(name)
     }

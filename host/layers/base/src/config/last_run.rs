@@ -18,11 +18,9 @@ const FILE: &str = "last-run";
 const HOST_NOTE: &str = "host";
 
 /// The keys that choose the address of a frontend.
-#[doc(hidden)]
 pub const ADDRESS_KEYS: [&str; 4] =
     ["bind_address", "frontend_address", "host_type", "priority_networks"];
 /// The source of a value that a start has put in place of the operator's, to keep its address.
-#[doc(hidden)]
 pub const REGISTRY_SOURCE: &str = "the registry";
 
 /// Returns whether the frontend has run before, and none of these keys has changed since. In doubt
@@ -56,7 +54,6 @@ fn digest(settings: &Settings, key: &str) -> Option<String> {
 
 impl Config {
     /// Returns whether this frontend has run before, with the same values of these keys.
-    #[doc(hidden)]
     pub fn has_run_with(&self, keys: &[&str]) -> bool {
         has_run_with(&self.settings, keys)
     }
@@ -65,7 +62,6 @@ impl Config {
     ///
     /// # Errors
     /// If the data directory cannot be written.
-    #[doc(hidden)]
     pub fn record_run(&self) -> io::Result<()> {
         let line = |key: &str| Some(format!("{key}={}\n", digest(&self.settings, key)?));
         let record: String = KEYS.iter().filter_map(|key| line(key.name)).collect();

@@ -33,7 +33,6 @@ impl LogSettings {
 
 impl Config {
     /// Returns the wrong values of the keys that release 0.4.0 ignored. They stop no start.
-    #[doc(hidden)]
     pub fn ignored_values(&self) -> Vec<ConfigError> {
         let slow = Value::of(&self.settings, "qe_slow_log_ms");
         let format = Value::of(&self.settings, "sys_log_format");
@@ -46,13 +45,11 @@ impl Config {
     }
 
     /// Returns whether the lines of `fe.log` are JSON objects.
-    #[doc(hidden)]
     pub fn is_log_json(&self) -> bool {
         Value::of(&self.settings, "sys_log_format").text() == "json"
     }
 
     /// Returns the value of `qe_slow_log_ms`. With a negative one, no request is slow.
-    #[doc(hidden)]
     pub fn slow_request_ms(&self) -> u64 {
         u64::try_from(self.slow_log_ms()).unwrap_or(u64::MAX)
     }

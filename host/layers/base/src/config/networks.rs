@@ -112,7 +112,6 @@ impl Trusted {
 
     /// Returns the reason why a client that seems local may not act as a `root` without a password.
     /// With a password it may connect, because its true address cannot be known.
-    #[doc(hidden)]
     pub fn refusal_while_open(&self, peer: IpAddr) -> Option<String> {
         let is_listed = self.networks.iter().any(|network| network.contains(peer));
         if peer.to_canonical() != SIDECAR || is_listed {

@@ -28,7 +28,6 @@ pub(super) fn check_path(key: &Key, setting: &Setting) -> Result<(), ConfigError
 
 impl Config {
     /// Returns the settings from which this configuration was made.
-    #[doc(hidden)]
     pub fn settings(&self) -> &super::Settings {
         &self.settings
     }

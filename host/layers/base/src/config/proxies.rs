@@ -15,7 +15,6 @@ pub(super) const UNKNOWN: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
 /// The networks whose header `X-Forwarded-For` counts.
 #[derive(Debug, Clone, Default)]
-#[doc(hidden)]
 pub struct Proxies(Arc<[Network]>);
 
 impl Proxies {
@@ -65,7 +64,6 @@ fn address(entry: &[u8]) -> Option<IpAddr> {
 
 impl Config {
     /// Returns the value of `trusted_proxies`.
-    #[doc(hidden)]
     pub fn proxies(&self) -> Proxies {
         let networks = Value::of(&self.settings, "trusted_proxies").networks();
         Proxies(networks.expect("the start has checked the value").into())
@@ -73,7 +71,6 @@ impl Config {
 
     /// Returns the addresses whose connections to a port count as those of clients. A proxy need
     /// not be in `trusted_networks`, because the client of each request must be.
-    #[doc(hidden)]
     pub fn connecting(&self, port: Port) -> Trusted {
         match port {
             Port::Rpc | Port::Http | Port::Rest => self.trusted.and(&self.proxies().0),
@@ -82,7 +79,6 @@ impl Config {
     }
 
     /// Returns the address at which clients call a port, if a key names one. It ends with `/`.
-    #[doc(hidden)]
     pub fn public_url(&self, port: Port) -> Option<Url> {
         public_url(&self.settings, port).expect("the start has checked the value")
     }

@@ -58,7 +58,6 @@ impl Secrets {
     }
 
     /// Adds a secret in whose place messages get the text `shown`.
-    #[doc(hidden)]
     pub fn add_as(&mut self, secret: &str, shown: &str) {
         let mut runs = Vec::new();
         for all in [plain(secret), unescaped(secret)].map(|reading| bytes(&reading)) {
@@ -114,7 +113,6 @@ pub fn shown_path(path: &Path) -> String {
 }
 
 /// Returns whether a value is clearly a path: a part of it exists, or it has the usual form.
-#[doc(hidden)]
 pub fn is_path(value: &str) -> bool {
     let path = Path::new(value);
     let has_ending =
@@ -130,7 +128,6 @@ pub fn is_path(value: &str) -> bool {
 }
 
 /// Returns whether a value has the form of a key, of a file with keys, or of a URL with a login.
-#[doc(hidden)]
 pub fn is_misplaced(value: &str) -> bool {
     let names_login = |(at, _)| {
         let name = value[..at].trim_end().rsplit(|c: char| !c.is_alphanumeric() && c != '_').next();
@@ -144,7 +141,6 @@ pub fn is_misplaced(value: &str) -> bool {
 }
 
 /// Returns whether the name of a setting or parameter says that its value logs in.
-#[doc(hidden)]
 pub fn is_login(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     LOGINS.iter().any(|part| name.contains(part))

@@ -13,7 +13,6 @@ pub struct Proxy {
     pub url: Option<Url>,
 }
 
-#[doc(hidden)]
 pub struct Proxies {
     http: Option<Proxy>,
     https: Option<Proxy>,
@@ -90,7 +89,6 @@ fn all_but(list: &str) -> Matcher {
 }
 
 /// Returns whether a URL names this machine by a loopback address.
-#[doc(hidden)]
 pub fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())

@@ -15,7 +15,6 @@ use super::{CallError, Options, Trust};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
-#[doc(hidden)]
 pub struct Settings {
     /// The beginning of the store's variables, such as `AWS_`.
     pub prefix: String,
@@ -25,7 +24,6 @@ pub struct Settings {
 impl Options {
     /// Creates the settings for a store. `bundle` is the path of a file with further CAs. Other
     /// programs share its variable, so a wrong one matters only if a certificate is refused.
-    #[doc(hidden)]
     pub fn of_store(
         prefix: &str,
         values: &ClientOptions,
@@ -59,7 +57,6 @@ impl Options {
     }
 
     /// Returns the usable CAs in a file. Blocks.
-    #[doc(hidden)]
     pub fn read_bundle(path: &str) -> Result<Vec<Certificate>, String> {
         use rustls::pki_types::CertificateDer;
         use rustls::pki_types::pem::PemObject;

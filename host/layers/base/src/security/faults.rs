@@ -18,7 +18,6 @@ use super::handshake::shake_hands;
 use crate::config::{Port, TlsMode, TlsSettings};
 
 /// A reason for which others would refuse the files.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct TlsFault {
     /// The file, the reason and the remedy.
@@ -29,7 +28,6 @@ pub struct TlsFault {
 }
 
 /// The consequence of a fault.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TlsEffect {
     /// The frontend works, but some callers may fail or go without TLS.

@@ -113,7 +113,6 @@ impl Names {
     ///
     /// # Errors
     /// If the host has no address, or none answers.
-    #[doc(hidden)]
     pub async fn connect_to_peer(&self, host: &str, port: u16) -> io::Result<TcpStream> {
         let mut addresses = self.addresses(host).await?;
         addresses.truncate(ADDRESSES_MAX);

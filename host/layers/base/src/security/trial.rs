@@ -34,7 +34,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const TRIALS_MAX: usize = 16;
 
 /// The result of handshakes with another frontend.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeerAnswer {
     /// Each side accepts the other.
@@ -47,7 +46,6 @@ pub enum PeerAnswer {
 
 impl Tls {
     /// Tries the files in use with other frontends. Returns the answers in the same order.
-    #[doc(hidden)]
     pub async fn try_with(&self, peers: &[Address]) -> Vec<PeerAnswer> {
         let Some(current) = self.current.load_full() else { return Vec::new() };
         let trials: Vec<_> = peers.iter().map(|peer| self.try_files(&current, peer)).collect();

@@ -21,7 +21,6 @@ const BATCH: u8 = 5;
 
 /// The twin of [`Command`](super::Command), with the same bytes for an [`Action`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct AnyCommand {
     pub request: RequestId,
     pub floor: u64,
@@ -32,7 +31,6 @@ versioned!(struct AnyCommand { 1 = { request, floor, caller, action } });
 
 /// The operation of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum AnyAction {
     /// One of those that release 0.3.0 has.
     Plain(Action),
@@ -46,7 +44,6 @@ pub enum AnyAction {
 
 /// The `Idempotency-Key` of a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct IdempotencyKey {
     pub text: String,
     /// The hash of the request's method, path, query and body.
@@ -73,7 +70,6 @@ impl IdempotencyKey {
 
 /// A command of a module that runs only if its user has not used the key before.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct KeyedCommand {
     pub key: IdempotencyKey,
     /// True if the frontend evaluates the request again after a conflict, which is no answer then.

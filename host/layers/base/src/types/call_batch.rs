@@ -13,7 +13,6 @@ use super::outcome::Outcome;
 
 /// A batch, as the log has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct BatchCommand {
     pub key: Option<IdempotencyKey>,
     /// The module that has made the commands of the calls.
@@ -24,7 +23,6 @@ codec!(struct BatchCommand { key, digest, batch });
 
 /// The calls of a batch, in the order in which they run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct CallBatch {
     /// True if the first call that fails undoes all others.
     pub is_atomic: bool,
@@ -34,7 +32,6 @@ codec!(struct CallBatch { is_atomic, calls });
 
 /// One call of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum BatchedCall {
     /// The command that the module has made of the call.
     Command(Bytes),
@@ -46,7 +43,6 @@ codec!(enum BatchedCall { 0 = Command(payload), 1 = Refused(failure) });
 
 /// The outcomes of the calls of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum BatchResults {
     /// The outcome of each call.
     Each(Vec<Outcome>),

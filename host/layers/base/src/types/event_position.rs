@@ -8,7 +8,6 @@ use super::ids::{ClusterId, Generation, Lsn};
 /// module for applications. It names cluster and generation, so that a position from before a
 /// restore, or from a cluster that was made anew, is never taken for one of this history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub struct EventPosition {
     pub cluster: ClusterId,
     pub generation: Generation,

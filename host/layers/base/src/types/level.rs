@@ -32,7 +32,6 @@ impl Level {
     /// The level of release 0.5.0.
     pub const EIGHTH: Self = Self(8);
     /// The level of release 0.6.0.
-    #[doc(hidden)]
     pub const NINTH: Self = Self(9);
     /// The level of release 0.7.0.
     pub const TENTH: Self = Self(10);

@@ -16,16 +16,12 @@ const HOUR_US: u64 = 60 * MINUTE_US;
 // These limits change outcomes, so they belong to level 7.
 
 /// The running time after which a pause ends.
-#[doc(hidden)]
 pub const PAUSE_US: u64 = 24 * HOUR_US;
 /// The greatest step of the time that is no leap.
-#[doc(hidden)]
 pub const STEP_US_MAX: u64 = HOUR_US;
 /// The same after a time in which the cluster was off.
-#[doc(hidden)]
 pub const GAP_US_MAX: u64 = 24 * HOUR_US;
 /// The lead from which the time of the state counts as ahead. Iceberg's clients accept less.
-#[doc(hidden)]
 pub const AHEAD_US_MIN: u64 = MINUTE_US;
 
 /// A command that concerns the time of the state.

@@ -27,7 +27,6 @@ pub trait View: Send + Sync {
     fn scan(&self, range: Range<'_>, rows_max: usize, bytes_max: usize) -> Result<Scan, ViewError>;
 
     /// Returns the recorder of this view, if the reader is a live query.
-    #[doc(hidden)]
     fn recorder(&self) -> Option<std::sync::Arc<super::ReadRecorder>> {
         None
     }

@@ -9,13 +9,10 @@ use quorate_wire::Failure;
 use super::{FrontendProblem, FrontendProblemKind};
 
 /// The end of a warning about rows that may be old.
-#[doc(hidden)]
 pub const OUTDATED: &str = "it may be out of date";
 /// The beginning of that warning if no leader has confirmed the rows.
-#[doc(hidden)]
 pub const NO_MAJORITY: &str = "no majority of the followers answers";
 /// The beginning of the reason that a quarantined state stores.
-#[doc(hidden)]
 pub const STATE_DIFFERS: &str = "its state differs from that of other frontends";
 
 /// Returns whether a warning says that rows may be old. Its number is that of the cause.
@@ -35,20 +32,17 @@ pub fn has_migration_stopped(progress: &str) -> bool {
 }
 
 /// Returns whether an activation was refused because the module cannot migrate the stored rows.
-#[doc(hidden)]
 pub fn cannot_migrate(refusal: &Failure) -> bool {
     refusal.message.starts_with("the stored rows have schema ")
         && refusal.message.ends_with("cannot migrate")
 }
 
 /// Returns whether an activation was refused because it would replace a module of another name.
-#[doc(hidden)]
 pub fn replaces_another_module(refusal: &Failure) -> bool {
     refusal.message.starts_with("clients will notice: it is another module")
 }
 
 /// Returns the kind of the reason that a frontend's status gives for applying no entries.
-#[doc(hidden)]
 pub fn kind_of_stall(reason: &str) -> FrontendProblemKind {
     if reason.starts_with(STATE_DIFFERS) {
         FrontendProblemKind::Quarantined

@@ -22,7 +22,6 @@ pub trait AccountSource: Send + Sync + 'static {
     fn refresh(&self) -> BoxFuture<'_, ()>;
 
     /// Returns whether a refresh that began at or after this time has succeeded.
-    #[doc(hidden)]
     fn is_refreshed_since(&self, _time: tokio::time::Instant) -> bool {
         true
     }

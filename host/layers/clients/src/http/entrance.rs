@@ -77,7 +77,6 @@ pub async fn serve_entrance(listener: Listener, entrance: Arc<Entrance>, stop: C
 }
 
 /// Returns the proxies and the public path of `http_port`.
-#[doc(hidden)]
 pub fn front(config: &Config) -> Front {
     // The public path may be `/console`, too.
     Front::new(config, Port::Http, console::paths_of_files())

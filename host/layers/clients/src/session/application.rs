@@ -17,15 +17,12 @@ use super::{FrontendServices, Session};
 use crate::types::{EventPosition, ModuleDigest};
 
 /// The path of a batch, within a service. No call can have this name.
-#[doc(hidden)]
 pub const BATCH_PATH: &str = "/batch.json";
 /// Maximum number of calls in one batch. Other commands wait while a batch is applied.
-#[doc(hidden)]
 pub const BATCH_CALLS_MAX: usize = 1000;
 
 /// An active module with its interface.
 #[derive(Debug, Clone)]
-#[doc(hidden)]
 pub struct Application {
     pub name: String,
     pub version: String,
@@ -34,7 +31,6 @@ pub struct Application {
 
 /// An active module, as one caller sees it.
 #[derive(Debug, Clone)]
-#[doc(hidden)]
 pub struct ActiveModule {
     pub description: Description,
     pub api: Option<Arc<Api>>,
@@ -46,7 +42,6 @@ pub struct ActiveModule {
 }
 
 /// Returns the names of the types in some shapes, at any depth.
-#[doc(hidden)]
 pub fn types_in<'a>(api: &'a Api, shapes: impl Iterator<Item = &'a Shape>) -> BTreeSet<&'a str> {
     let mut waiting: Vec<_> = shapes.collect();
     let mut names = BTreeSet::new();

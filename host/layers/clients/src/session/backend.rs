@@ -195,7 +195,6 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// Executes `ALTER SYSTEM ABORT COMMAND`, which is no [`Statement`].
-    #[doc(hidden)]
     fn execute_abort(
         &self,
         _context: StatementContext,
@@ -207,7 +206,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Waits until this frontend has lost its contact with a leader, and returns the error with
     /// which an HTTP client is sent to another frontend.
-    #[doc(hidden)]
     fn until_cut_off(&self) -> BoxFuture<'_, Failure> {
         Box::pin(std::future::pending())
     }
@@ -240,7 +238,6 @@ pub trait Backend: Send + Sync + 'static {
     ///
     /// # Errors
     /// Fails if the module is not active, or if the caller may not use it.
-    #[doc(hidden)]
     fn application(
         &self,
         _caller: &Caller,
@@ -250,7 +247,6 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// Returns whether the chosen module itself answers `POST` at a path of the host.
-    #[doc(hidden)]
     fn has_post_route(
         &self,
         _context: StatementContext,
@@ -261,7 +257,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Returns the modules that are active in the state that this frontend has applied, the default
     /// one first.
-    #[doc(hidden)]
     fn active_modules(&self, _caller: &Caller) -> Vec<super::ActiveModule> {
         Vec::new()
     }

@@ -44,7 +44,6 @@ pub(super) struct Ended<'a> {
 
 impl Statement {
     /// Returns false for a statement that surely only reads.
-    #[doc(hidden)]
     pub fn may_change(&self) -> bool {
         matches!(effect(self), Effect::Possible)
     }

@@ -25,7 +25,6 @@ pub(crate) fn forwarded(proxies: &Proxies, peer: IpAddr, headers: &HeaderMap) ->
 
 /// The proxies in front of an HTTP port, and its public path.
 #[derive(Default)]
-#[doc(hidden)]
 pub struct Front {
     proxies: Proxies,
     /// The path without the final `/`. Empty if there is none.

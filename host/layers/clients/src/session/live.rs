@@ -22,7 +22,6 @@ pub(crate) const POSITION_EVENT: &str = "quorate.position";
 pub(crate) const ERROR_EVENT: &str = "quorate.error";
 
 /// An event, ready to be sent to any number of followers.
-#[doc(hidden)]
 pub struct LiveEvent {
     pub position: EventPosition,
     topic: String,
@@ -56,7 +55,6 @@ impl LiveEvent {
 }
 
 /// The next events of a module, for any user. It may be empty.
-#[doc(hidden)]
 pub struct LiveBatch {
     pub events: Vec<Arc<LiveEvent>>,
     /// The position after the batch, if the client should get it as a sign of life.

@@ -31,7 +31,6 @@ impl Sessions {
     /// The caller is the host, with `name` in brackets, which the name of no user has. The audit
     /// log gets the statements that may have changed something: not queries, and not those that
     /// return an empty result set.
-    #[doc(hidden)]
     pub async fn execute_local(
         &self,
         name: &str,

@@ -201,7 +201,6 @@ pub trait FrontendServices: Send + Sync + 'static {
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>>;
 
     /// Streams the live events of a module to a user: those after a position, or else from now on.
-    #[doc(hidden)]
     fn live_events(
         &self,
         _module: String,
@@ -212,7 +211,6 @@ pub trait FrontendServices: Send + Sync + 'static {
     }
 
     /// Begins the frontend's side of a stream of live queries, for a user of a module.
-    #[doc(hidden)]
     fn subscription(
         &self,
         _module: &str,

@@ -220,7 +220,6 @@ impl Sessions {
     }
 
     /// Returns the durations of requests by operation.
-    #[doc(hidden)]
     pub fn requests(&self) -> &Arc<RequestTally> {
         &self.requests
     }
@@ -248,7 +247,6 @@ impl Sessions {
     }
 
     /// Returns the IP address of the client of an open session.
-    #[doc(hidden)]
     pub fn client_of(&self, id: u64) -> Option<String> {
         self.entries.lock().by_id.get(&id).map(|entry| entry.host.clone())
     }

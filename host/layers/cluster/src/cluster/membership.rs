@@ -7,7 +7,6 @@ pub mod bootstrap;
 pub(super) mod confirm;
 pub(super) mod dispute;
 pub mod founding;
-#[doc(hidden)]
 pub mod helper_watch;
 pub mod initial;
 pub mod keeper;
@@ -18,7 +17,6 @@ pub mod standing;
 pub mod start_check;
 pub mod subscription;
 mod transfer;
-#[doc(hidden)]
 pub mod votes;
 
 pub use transfer::Operations;

@@ -2,7 +2,6 @@
 //! removal of their rows.
 
 /// The task of release 0.1.0, which called levels engine epochs.
-#[doc(hidden)]
 pub mod epochs {
     pub async fn announce_epochs(cluster: crate::cluster::Cluster) {
         crate::cluster::upgrade::announce_release(cluster, None).await;
@@ -12,7 +11,6 @@ pub mod install;
 pub mod jobs;
 pub mod migration;
 pub mod purge;
-#[doc(hidden)]
 pub mod room;
 pub mod schedule;
 pub mod shares;

@@ -13,13 +13,11 @@ use crate::types::{AnyAction, Caller, FrontendProblem, FrontendProblemKind, Lsn,
 impl Cluster {
     /// Returns the real time in microseconds since 1970: that of this machine, unless a majority of
     /// the voters is known to disagree. The time of the state may be ahead of it.
-    #[doc(hidden)]
     pub fn now_us(&self) -> u64 {
         self.node().clock().checked_us().unwrap_or_else(|| self.environment().now_us())
     }
 
     /// Returns by how much the time of the state is ahead of the clocks, if that counts.
-    #[doc(hidden)]
     pub fn time_ahead(&self) -> Option<Duration> {
         let (state_us, clock) = (self.machine().view().time_us(), self.node().clock());
         let now_us = clock.checked_us()?;
@@ -28,7 +26,6 @@ impl Cluster {
     }
 
     /// Returns the problem of the cluster's time, if there is one.
-    #[doc(hidden)]
     pub fn time_problem(&self) -> Option<FrontendProblem> {
         let view = self.machine().view();
         let time = |us: u64| format_time(us.cast_signed());
@@ -51,7 +48,6 @@ impl Cluster {
     }
 
     /// Runs a command for the clock, and waits until this frontend has applied it.
-    #[doc(hidden)]
     pub async fn run_clock(
         &self,
         caller: &Caller,

@@ -16,7 +16,6 @@ pub(super) type FindBackups = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 impl Documents {
     /// Names the folder of the backups, which may change at any time.
-    #[doc(hidden)]
     pub fn with_backups(
         mut self,
         find: impl Fn() -> Option<String> + Send + Sync + 'static,
@@ -26,7 +25,6 @@ impl Documents {
     }
 
     /// Fails if a folder is that of the backups, or contains it.
-    #[doc(hidden)]
     pub async fn refuse_backups(&self, url: &str) -> Result<(), Failure> {
         let backups = self.backups.as_ref().and_then(|find| Location::parse(&find()?).ok());
         let Some(backups) = backups else { return Ok(()) };

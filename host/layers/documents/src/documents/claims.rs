@@ -146,7 +146,6 @@ impl Documents {
     }
 
     /// Makes the checks of a claim without claiming the folder: writes, reads and deletes a probe.
-    #[doc(hidden)]
     pub async fn test_folder(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
         check_new(folder)?;
         let (folder, deadline) = (parse(folder)?, limit(deadline));

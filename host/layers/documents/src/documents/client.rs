@@ -218,7 +218,6 @@ impl Documents {
 
     /// Keeps a copy of a document that another frontend has written for an applied command, unless
     /// it would take more than half of the cache.
-    #[doc(hidden)]
     pub fn keep_copy(&self, location: &Location, content: &[u8]) {
         self.uncache(&[location.to_string()]);
         let cache = &self.inner.cache;
@@ -460,7 +459,6 @@ impl Documents {
 
     /// Returns the error of the last access to a store, if that has failed lately, or else the
     /// mistake in the file with keys.
-    #[doc(hidden)]
     pub fn outage(&self) -> Option<String> {
         self.inner.outage.reason().or_else(|| self.inner.store.slip_in_keys())
     }

@@ -113,7 +113,6 @@ impl EngineKeys {
 
     /// Returns the keys or the signature that a module has allowed, as members of a JSON object.
     /// The store logs the names of `users`, if it can.
-    #[doc(hidden)]
     pub async fn delegate(
         &self,
         wanted: &Delegation,

@@ -14,7 +14,6 @@ use super::{DOCUMENT_BYTES_MAX, Documents, Location, limit};
 use crate::contract::PrefixedCall;
 
 /// Maximum number of documents that one request reads, with the optional ones.
-#[doc(hidden)]
 pub const READS_MAX: usize = 10_240;
 /// Maximum time for one portion of the optional documents of a request that is no statement.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
@@ -29,7 +28,6 @@ impl Documents {
 
     /// Looks for the marked folder of a document that exists, unless it is known. A document from
     /// memory does not lead to its folder, as one from the store does.
-    #[doc(hidden)]
     pub async fn find_folder_of(&self, document: &str, deadline: Instant) -> Result<(), Failure> {
         self.inner.folders.of(&Location::parse(document)?, limit(deadline)).await.map(drop)
     }

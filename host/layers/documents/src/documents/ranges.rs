@@ -18,7 +18,6 @@ use super::{Documents, Location, StoreError, StoreErrorKind, Stores, limit};
 
 impl Documents {
     /// Reads a range of a file below `folder`, which must be claimed or lie in a claimed folder.
-    #[doc(hidden)]
     pub async fn read_range(
         &self,
         folder: &str,

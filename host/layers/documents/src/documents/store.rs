@@ -113,13 +113,11 @@ pub trait DocumentStore: Send + Sync + 'static {
 
     /// Returns the folder around a place above which the same bucket's name means another store.
     /// The search for a claim ends there.
-    #[doc(hidden)]
     fn top_of_store(&self, _place: &Location) -> BoxFuture<'static, Option<Location>> {
         ready(None).boxed()
     }
 
     /// Returns the mistake that makes the file with keys unusable, as of a few seconds ago.
-    #[doc(hidden)]
     fn slip_in_keys(&self) -> Option<String> {
         None
     }

@@ -17,14 +17,12 @@ use super::folders::{failed, unclaimed};
 use super::{Documents, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// Maximum time for the surveys of one round of a request.
-#[doc(hidden)]
 pub const SURVEY_TIME: Duration = Duration::from_secs(5);
 /// Maximum number of directories, or of their markers in a bucket, in an empty folder.
 const DIRECTORIES_MAX: usize = 1000;
 
 impl Documents {
     /// Returns true if a folder is in a claimed one, and a new listing shows no file in it.
-    #[doc(hidden)]
     pub async fn is_empty_folder(&self, folder: &str, deadline: Instant) -> bool {
         self.survey(folder, deadline).await.unwrap_or_else(|failure| {
             let reason = failure.message;

@@ -10,7 +10,6 @@ use super::{Documents, Location};
 
 /// A write in the background. Its documents are deleted again unless it is [kept](Self::keep), also
 /// if it is dropped. So their locations must never be written again.
-#[doc(hidden)]
 pub struct Tentative {
     /// Locations and contents.
     pub documents: Vec<(String, Bytes)>,
@@ -20,7 +19,6 @@ pub struct Tentative {
 
 impl Documents {
     /// Begins a [`write`](Self::write).
-    #[doc(hidden)]
     pub fn write_tentatively(
         &self,
         documents: Vec<(String, Bytes)>,

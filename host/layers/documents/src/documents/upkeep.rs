@@ -19,7 +19,6 @@ const IN_USE: Duration = Duration::from_secs(15 * 60);
 impl Documents {
     /// Notes that a document was written, and that more will probably follow in its claimed folder.
     /// Does nothing on a disk, and if this frontend does not know the folder.
-    #[doc(hidden)]
     pub fn expect_writes(&self, document: &Location) {
         let folder = self.inner.folders.known(document);
         let Some(folder) = folder.filter(|_| document.scheme() != Scheme::File) else { return };

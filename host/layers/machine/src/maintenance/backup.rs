@@ -25,13 +25,11 @@ mod succession;
 mod transfer;
 mod unfinished;
 
-#[doc(hidden)]
 pub use layout::Chunk;
 pub use layout::{ArchiveManifest, BLOCK_BYTES_MAX};
 pub use names::{Name, Series, Stored};
 pub(in crate::maintenance) use read::walk;
 pub use read::{ArchiveError, read_archive};
-#[doc(hidden)]
 pub use read::{Layout, Part, walk_in};
 pub use save::{Backups, SAVES_MAX, Saving};
 pub use transfer::{

@@ -35,7 +35,6 @@ pub fn catch_up(
 }
 
 /// Works as [`catch_up`], and stops before an entry that has ended earlier processes.
-#[doc(hidden)]
 pub fn catch_up_marked(
     log: &Log,
     state: Arc<dyn StateStore>,

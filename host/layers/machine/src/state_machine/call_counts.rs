@@ -116,14 +116,12 @@ impl CallCounts {
 
 impl Machine {
     /// Returns the counters of a call that a module declares, or those of [`OTHER_CALL`].
-    #[doc(hidden)]
     pub fn call_counter(&self, module: &str, call: &str) -> Arc<CallCounter> {
         self.shared.modules.call_counts.counter(module, call)
     }
 
     /// Returns the figures of each call of an active module that has been used. A call keeps its
     /// figures through a swap if the new version has a call of that name.
-    #[doc(hidden)]
     pub fn call_figures(&self) -> Vec<CallFigures> {
         let view = self.view();
         self.shared.modules.call_counts.figures(|module, call| {

@@ -16,7 +16,6 @@ const COMMANDS_MAX: usize = 1 << 16;
 
 /// An applied command, as far as its client can tell it from others.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub struct AnsweredCommand {
     lsn: Lsn,
     hash: [u8; 16],
@@ -49,7 +48,6 @@ impl CommandIndexes {
 
 impl Machine {
     /// Returns the place of a recent command of a service in its entry.
-    #[doc(hidden)]
     pub fn command_index(&self, command: &AnsweredCommand) -> Option<u32> {
         self.shared.modules.command_indexes.0.lock().get(command).copied()
     }

@@ -8,20 +8,17 @@ use super::{Machine, Published};
 impl Machine {
     /// Merges the slice of the state that begins at the key `from`. Returns the start of the next
     /// slice, if there is one. Blocks.
-    #[doc(hidden)]
     pub fn compact(&self, from: &[u8]) -> Option<Vec<u8>> {
         self.renew_view();
         self.shared.state.compact(from)
     }
 
     /// Returns the free disk space that the state's backlog of flushes and merges needs. May block.
-    #[doc(hidden)]
     pub fn backlog_room_bytes(&self) -> u64 {
         self.shared.state.backlog_room_bytes()
     }
 
     /// Returns a counter of the bytes that were written to the state. A snapshot resets it.
-    #[doc(hidden)]
     pub fn written_bytes(&self) -> u64 {
         self.shared.state.written_bytes()
     }

@@ -53,7 +53,6 @@ struct Marks {
 codec!(struct Marks { running, suspect, crashes });
 
 /// The open file.
-#[doc(hidden)]
 pub struct CrashMarker {
     file: File,
     marks: Mutex<Marks>,

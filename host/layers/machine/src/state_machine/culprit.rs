@@ -12,7 +12,6 @@ use crate::types::{
 
 /// The code that a command runs.
 #[derive(Clone)]
-#[doc(hidden)]
 pub struct Culprit {
     /// The command and its module, for people.
     pub description: String,
@@ -36,7 +35,6 @@ impl Culprit {
     }
 }
 
-#[doc(hidden)]
 impl MachineView {
     /// Describes the command at `index` of an entry that is not applied yet.
     pub fn culprit(&self, entry: &Entry, index: u32) -> Culprit {

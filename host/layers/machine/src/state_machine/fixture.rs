@@ -5,7 +5,6 @@ use crate::types::{AccountName, Granted, Group, Integration, Token, User, Verifi
 
 impl Accounts {
     /// Adds a user with these roles, or replaces it.
-    #[doc(hidden)]
     pub fn with_user(
         mut self,
         id: u64,
@@ -20,28 +19,24 @@ impl Accounts {
     }
 
     /// Adds a token, or replaces it.
-    #[doc(hidden)]
     pub fn with_token(mut self, id: u64, token: Token) -> Self {
         self.put_token(id, token);
         self
     }
 
     /// Adds a security integration, or replaces it.
-    #[doc(hidden)]
     pub fn with_integration(mut self, id: u64, integration: Integration) -> Self {
         self.set_integration(id, Some(integration));
         self
     }
 
     /// Gives an external group these roles and no others.
-    #[doc(hidden)]
     pub fn with_group(mut self, id: u64, name: &str, roles: &[u64]) -> Self {
         self.set_group(id, Group { name: name.to_owned(), roles: roles.to_vec() });
         self
     }
 
     /// Removes a token.
-    #[doc(hidden)]
     pub fn without_token(mut self, id: u64) -> Self {
         self.remove_token(id);
         self

@@ -30,7 +30,6 @@ codec!(struct Hold { attempt, term });
 
 /// The command that this frontend cannot get past.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Blocked {
     pub command: CommandPosition,
     /// The number of aborts that the entry had.
@@ -151,7 +150,6 @@ impl Drop for RunGate {
     }
 }
 
-#[doc(hidden)]
 impl Machine {
     /// Lets this state machine wait where its frontend must. Tools for a stopped frontend do not
     /// call this.

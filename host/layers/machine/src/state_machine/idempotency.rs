@@ -41,7 +41,6 @@ const CLIENTS_BY_AGE: u8 = 7;
 
 /// The first answer to a request with a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct KeptAnswer {
     /// The hash of the request.
     pub request: [u8; 32],
@@ -52,7 +51,6 @@ versioned!(struct KeptAnswer { 1 = { request, lsn, outcome } });
 
 /// The record that a state has of a key that was used.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum UsedKey {
     Answered(KeptAnswer),
     /// The key lies below the floor of its client, so the answer is gone.
@@ -118,7 +116,6 @@ impl MachineView {
     ///
     /// # Errors
     /// Fails if storage cannot be read.
-    #[doc(hidden)]
     pub fn used_key(
         &self,
         module: &str,
@@ -129,7 +126,6 @@ impl MachineView {
     }
 
     /// Returns the place in the entry `lsn` of the command that had a key. Blocks.
-    #[doc(hidden)]
     pub fn index_of_key(
         &self,
         module: &str,

@@ -44,7 +44,6 @@ const REFUSED_CHANGES_MAX: usize = 20;
 
 /// A difference between the stored rows and the version that is to read them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct RowChange {
     pub weight: Weight,
     /// The difference, for people.
@@ -53,7 +52,6 @@ pub struct RowChange {
 
 /// The meaning of a change for an activation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub enum Weight {
     Harmless,
     /// The host does not know the layout, and has seen no change of it.

@@ -11,7 +11,6 @@ use crate::wasm::{CompilePriority, LoadError, Module, Runtime};
 impl Machine {
     /// Returns whether frontends may have dropped the machine code of a module, although they have
     /// acknowledged it. Its activation would then stop their writes for a long compilation.
-    #[doc(hidden)]
     pub fn is_cold(&self, manifest: &ModuleManifest) -> bool {
         manifest.size_bytes >= LARGE_FILE_BYTES
             && !self.shared.modules.is_ready(self.view().level(), manifest.digest)
@@ -46,20 +45,17 @@ impl Machine {
     ///
     /// # Errors
     /// Fails if the module cannot be used.
-    #[doc(hidden)]
     pub fn load_for_upgrade(&self, component: &[u8]) -> Result<Arc<Module>, LoadError> {
         let modules = &self.shared.modules;
         modules.inspect(modules.levels().newest, component, CompilePriority::Background)
     }
 
     /// Makes compiled modules leave this much of the disk free, as far as they are spare. Blocks.
-    #[doc(hidden)]
     pub fn leave_free(&self, bytes: u64) {
         self.runtime().leave_free(bytes);
     }
 
     /// Returns the size of the compiled modules that give way on a low disk. Blocks.
-    #[doc(hidden)]
     pub fn spare_code_bytes(&self) -> u64 {
         self.runtime().removable_bytes()
     }
@@ -88,7 +84,6 @@ impl MachineView {
     ///
     /// # Errors
     /// Fails if storage cannot be read.
-    #[doc(hidden)]
     pub fn must_compile_to_replay(&self, after: Lsn) -> Result<bool, ViewError> {
         let needed = self.needed_modules()?;
         let is_dropped = |digest: ModuleDigest| {

@@ -15,7 +15,6 @@ use super::registry::Registry;
 use crate::types::Level;
 
 /// The name of the setting. Its value has the form `shop=30000000;mail=15000000`.
-#[doc(hidden)]
 pub const MODULE_FUEL: &str = "module_fuel";
 
 /// Returns the fuel by the name of the module, or `None` if the value is not valid.
@@ -72,20 +71,17 @@ impl Registry {
 
 impl MachineView {
     /// Returns the names in a value of the setting that no module beside the default one has.
-    #[doc(hidden)]
     pub fn unaffected_by_fuel<'v>(&self, value: &'v str) -> Vec<&'v str> {
         let names = parse(value).unwrap_or_default().into_keys();
         names.filter(|name| self.place(Some(name)).active.is_none()).collect()
     }
 
     /// Returns the limits that commands and jobs of a module would have in a place.
-    #[doc(hidden)]
     pub fn limits_at(&self, place: Option<&str>, declared: Limits) -> Limits {
         self.registry().limits_at(place, declared)
     }
 
     /// Returns the limits of each command and job of an active module.
-    #[doc(hidden)]
     pub fn limits_of(&self, active: &Active) -> Limits {
         self.registry().limits_of(active)
     }

@@ -9,7 +9,6 @@ use super::MachineView;
 use super::module_fuel::units_by_module;
 
 /// The name of the setting. Its value has the form `bank=1000000000;mail=50000000`.
-#[doc(hidden)]
 pub const MODULE_QUOTA: &str = "module_quota";
 
 /// The work in a second that a module can be given. The upper end is more than one thread applies.
@@ -17,7 +16,6 @@ const ALLOWED_UNITS: RangeInclusive<u64> = 10_000_000..=100_000_000_000;
 
 impl MachineView {
     /// Returns the work in a second that an operator has given a module, in units of fuel.
-    #[doc(hidden)]
     pub fn quota_of(&self, module: &str) -> Option<u64> {
         let value = self.registry().settings.get(MODULE_QUOTA)?;
         units_by_module(value, ALLOWED_UNITS)?.get(module).copied()
@@ -27,7 +25,6 @@ impl MachineView {
     ///
     /// # Errors
     /// The reason, if the value is not valid.
-    #[doc(hidden)]
     pub fn unaffected_by_quota<'v>(&self, value: &'v str) -> Result<Vec<&'v str>, String> {
         let Some(quotas) = units_by_module(value, ALLOWED_UNITS) else {
             let (min, max) = ALLOWED_UNITS.into_inner();

@@ -113,7 +113,6 @@ impl Place {
     }
 
     /// Returns whether the migration only builds indexes. It is one from the module's own schema.
-    #[doc(hidden)]
     pub fn builds_indexes(&self) -> bool {
         let schemas = self.migration.as_ref().zip(self.active.as_ref());
         schemas.is_some_and(|(migration, active)| migration.from == active.schema)

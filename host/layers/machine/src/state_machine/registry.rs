@@ -318,7 +318,6 @@ impl Installed {
 
 impl Scheduled {
     /// Returns whether the activation waits for the conversion of its tables, and for no time.
-    #[doc(hidden)]
     pub fn is_converting(&self) -> bool {
         self.order.when == ActivationTime::Now
     }

@@ -9,7 +9,6 @@ use crate::types::{ActivationRequest, BreakingApproval, ViewError};
 
 /// The part of a plan that is about the stored rows, and its warnings.
 #[derive(Debug, Clone, Default)]
-#[doc(hidden)]
 pub struct RowPlan {
     pub changes: Vec<RowChange>,
     /// The changes by which the active version would misread the rows after the activation.
@@ -33,7 +32,6 @@ impl MachineView {
     ///
     /// # Errors
     /// Fails if the module is not installed, or if storage cannot be read.
-    #[doc(hidden)]
     pub fn plan_with_rows(
         &self,
         place: Option<&str>,

@@ -49,7 +49,6 @@ impl StateSummary {
     ///
     /// # Errors
     /// Fails if the state cannot be read.
-    #[doc(hidden)]
     pub fn descriptions(&self) -> Result<Vec<Description>, ViewError> {
         let manifests: BTreeMap<_, ModuleManifest> =
             rows::map(&*self.view, keys::MANIFESTS, rows::module)?;

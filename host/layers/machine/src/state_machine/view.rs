@@ -84,7 +84,6 @@ impl MachineView {
     }
 
     /// Returns the same state, and tells `recorder` of all that a module reads from it.
-    #[doc(hidden)]
     #[must_use]
     pub fn recording(&self, recorder: Arc<crate::types::ReadRecorder>) -> Self {
         Self::new(Arc::new(self.published.recording(recorder)))
@@ -124,7 +123,6 @@ impl MachineView {
     }
 
     /// Returns the pause of deletion, and the last reset of the time.
-    #[doc(hidden)]
     pub fn timekeeping(&self) -> &Timekeeping {
         &self.published.registry.timekeeping
     }
@@ -389,7 +387,6 @@ impl MachineView {
     }
 
     /// Returns the time of the recovery that began a generation, if this state has it. Blocks.
-    #[doc(hidden)]
     pub fn recovery_us(&self, generation: Generation) -> Option<u64> {
         let all = self.recoveries().ok()?;
         all.into_iter().find(|one| one.generation == generation).map(|one| one.time_us)

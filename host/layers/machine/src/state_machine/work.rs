@@ -13,11 +13,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-#[doc(hidden)]
 pub use self::company::ContestedWork;
-#[doc(hidden)]
 pub use self::trial::Tried;
-#[doc(hidden)]
 pub use self::users::{UserWork, excess};
 use super::Machine;
 use crate::types::Outcome;
@@ -140,13 +137,11 @@ impl Machine {
     }
 
     /// Returns the work that modules have caused while other modules had commands too.
-    #[doc(hidden)]
     pub fn contested_work(&self) -> &ContestedWork {
         &self.shared.modules.work.contested
     }
 
     /// Returns the work that this process has done for the users of the default module.
-    #[doc(hidden)]
     pub fn user_work(&self) -> &UserWork {
         &self.shared.modules.work.users
     }

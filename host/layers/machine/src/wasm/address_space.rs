@@ -13,7 +13,6 @@ const OTHER_BYTES: u64 = 11 << 30;
 
 impl RuntimeOptions {
     /// Returns the address space in bytes that a program with such a runtime needs, in whole GiB.
-    #[doc(hidden)]
     pub fn address_space(self) -> u64 {
         let engines: BTreeSet<_> =
             Levels::KNOWN.each().map(|level| PriceList::of(level).engines_of).collect();

@@ -65,7 +65,6 @@ pub(super) struct Named {
 
 /// The facts that the host has learnt about a call of `evaluate`, besides its result and wishes.
 #[derive(Debug, Clone, Copy, Default)]
-#[doc(hidden)]
 pub struct EvaluationNotes {
     /// The effect of the command on a full disk. `None` if the module never declares any.
     pub room: Option<crate::types::Room>,

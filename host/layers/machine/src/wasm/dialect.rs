@@ -1,6 +1,5 @@
 //! Runs modules whose types differ from `wit/`.
 
-#[doc(hidden)]
 pub mod df14fc4;
 
 use quorate_wire::{DecodeError, Description, RelationName};

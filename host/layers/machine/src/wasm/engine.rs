@@ -169,7 +169,6 @@ const _: () = assert!(
         <= crate::types::APPLY_THREAD_STACK_BYTES
 );
 /// The stack of a thread that runs read-only calls, which can ask rules.
-#[doc(hidden)]
 pub const READ_THREAD_STACK_BYTES: usize =
     Stack::of(Purpose::Rule(0), Level::NEWEST).native_bytes + 4 * STACK_BYTES;
 

@@ -37,7 +37,6 @@ impl Runtime {
     /// # Errors
     /// Fails if the file is too large, is no component, has an import of another host, such as
     /// WASI, or uses a feature that is not allowed.
-    #[doc(hidden)]
     pub fn check_form(bytes: &[u8]) -> Result<(), LoadError> {
         check_preamble(bytes)?;
         let imports = structure::names(bytes).0.into_iter();

@@ -186,7 +186,6 @@ impl Module {
     }
 
     /// Returns the interface that the module offers to applications, if it has one.
-    #[doc(hidden)]
     pub fn api(&self) -> Option<&Arc<Api>> {
         self.api.as_ref()
     }

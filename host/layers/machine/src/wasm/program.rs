@@ -92,7 +92,6 @@ impl CallEnd {
 }
 
 /// Returns the processor time that this thread has used.
-#[doc(hidden)]
 pub fn thread_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

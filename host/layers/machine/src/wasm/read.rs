@@ -122,7 +122,6 @@ impl Module {
 
     /// Works as [`evaluate_round`](Self::evaluate_round), and also returns what the host has
     /// learnt about the call.
-    #[doc(hidden)]
     pub fn evaluate_with_notes(
         &self,
         call: ReadCall,

@@ -263,7 +263,6 @@ fn text(value: &Value) -> Option<String> {
 }
 
 /// Returns a value as text. NULL gives an empty text. Bytes that are not UTF-8 are replaced.
-#[doc(hidden)]
 pub fn string(value: &Value) -> String {
     match value {
         Value::Null => String::new(),

@@ -36,7 +36,6 @@ pub(super) struct Guard {
 
 impl Limits {
     /// Creates the account for the memory of one statement.
-    #[doc(hidden)]
     pub fn account(&self) -> Arc<Memory> {
         let limit = "query_mem_limit; let it return less, or raise the limit";
         self.clients.part(limit, self.memory_bytes, BYTES_FREE)

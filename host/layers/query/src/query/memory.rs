@@ -57,13 +57,11 @@ impl Memory {
     }
 
     /// Sets the bytes that the machine has left for this account, which are a second limit.
-    #[doc(hidden)]
     pub fn set_available(&self, bytes: usize) {
         self.available.store(bytes, Relaxed);
     }
 
     /// Returns whether that second limit has refused a charge since the last call.
-    #[doc(hidden)]
     pub fn take_shortage(&self) -> bool {
         self.was_short.swap(false, Relaxed)
     }

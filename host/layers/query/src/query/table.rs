@@ -102,7 +102,6 @@ pub(super) fn bytes(from: ValueRef<'_>) -> usize {
 }
 
 /// Returns the approximate memory of a value.
-#[doc(hidden)]
 pub fn size(value: &Value) -> usize {
     size_of::<Value>()
         + match value {

@@ -27,7 +27,6 @@ const OFFSETS: std::ops::RangeInclusive<i32> = -839..=840;
 
 /// A time zone.
 #[derive(Debug, Clone)]
-#[doc(hidden)]
 pub struct Zone {
     name: String,
     rules: TimeZone,

@@ -23,7 +23,6 @@ const TOLERANCE_MIN: Duration = Duration::from_secs(1);
 type Source<T> = Box<dyn Fn() -> T + Send + Sync>;
 
 /// The wall clock of a frontend, checked against those of the others.
-#[doc(hidden)]
 pub struct AgreedClock {
     machine: Source<u64>,
     tolerance: Source<Duration>,

@@ -36,7 +36,6 @@ const SLOW_TIME: Duration = Duration::from_secs(3);
 const LINK_MEMORY: Duration = Duration::from_secs(30);
 
 /// The speed of one frontend.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Pace {
     /// The speed of its log's disk.

@@ -99,19 +99,16 @@ impl Proposer {
     }
 
     /// Notes the free space of this frontend's disk, and its low watermark.
-    #[doc(hidden)]
     pub fn note_space(&self, free_bytes: u64, low_bytes: u64) {
         self.shared.removals.note_space(free_bytes, low_bytes);
     }
 
     /// Limits the bytes of modules' commands that this frontend logs per second while it leads.
-    #[doc(hidden)]
     pub fn limit_writes(&self, bytes_per_second: Option<u64>) {
         self.shared.queue.limit_writes(bytes_per_second);
     }
 
     /// Returns the least time between two commands that remove state, if the disk allows any.
-    #[doc(hidden)]
     pub fn removal_pause(&self) -> Option<Duration> {
         self.shared.removals.pause()
     }
@@ -142,7 +139,6 @@ impl Proposer {
 
     /// Works as [`propose`](Self::propose). When `give_up` ends, it fails with
     /// [`NoLeader`](ProposeError::NoLeader), unless the command may have been sent.
-    #[doc(hidden)]
     pub async fn propose_any(
         &self,
         caller: &Caller,

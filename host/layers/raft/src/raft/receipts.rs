@@ -143,7 +143,6 @@ impl Flow {
 }
 
 /// A gRPC service whose handlers can count the bytes of their calls.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct Metered<S>(pub S);
 

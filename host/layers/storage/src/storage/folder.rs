@@ -88,7 +88,6 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 
 /// Works as [`remove`], for a folder whose name promises a complete content. After a crash, the
 /// folder is either whole, or its remains have the prefix [`TEMPORARY`].
-#[doc(hidden)]
 pub fn discard(path: &Path) -> io::Result<()> {
     let (parent, name) = path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
     let mut temporary = OsString::from(TEMPORARY);

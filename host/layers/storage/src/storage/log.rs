@@ -59,12 +59,10 @@ use layout::entry_size;
 pub use layout::unseal_entry;
 pub use offline::Positions;
 use parking_lot::{Condvar, Mutex};
-#[doc(hidden)]
 pub use pins::LogPin;
 pub use rocks::RocksLogDevice;
 pub(in crate::storage) use rocks::{has_database, open_fence};
 pub use sim::{SimFault, SimLogDevice};
-#[doc(hidden)]
 pub use speed::DiskSpeed;
 pub use state::WriteCounters;
 use state::{Phase, Plan, State};
@@ -229,7 +227,6 @@ impl Log {
 
     /// Gives the space of purged entries back to the disk now, if that is much and the files
     /// have more than `allowed_bytes`. Blocks.
-    #[doc(hidden)]
     pub fn reclaim(&self, allowed_bytes: u64) {
         self.hold.shared.device.reclaim(self.bytes_after(Lsn(0)), allowed_bytes);
     }
@@ -324,7 +321,6 @@ impl Log {
     ///
     /// # Errors
     /// When the log ends before the entry, or stops.
-    #[doc(hidden)]
     pub async fn amend(&self, entry: Entry) -> Result<(), LogError> {
         self.ask_and_wait(|state, completion| state.amend(entry, completion)).await
     }

@@ -47,7 +47,6 @@ use crate::types::{View, ViewError};
 pub const CHUNK_BYTES_MAX: usize = 512 << 10;
 
 /// The size of outdated files from which a snapshot is built again, although nothing was applied.
-#[doc(hidden)]
 pub const OUTDATED_BYTES_MIN: u64 = 8 << 20;
 
 /// Reads the [`StateMark`] of a state from its rows. The state machine supplies this function,
@@ -71,7 +70,6 @@ pub trait StoredSnapshot: Debug + Send + Sync + 'static {
     fn folder(&self) -> Option<&Path>;
 
     /// Returns the size of the table files that the state no longer has. A new snapshot frees them.
-    #[doc(hidden)]
     fn outdated_bytes(&self) -> u64 {
         0
     }

@@ -15,9 +15,7 @@ mod usage;
 
 pub use ballast::Ballast;
 use btrfs::Subvolume;
-#[doc(hidden)]
 pub use probe::HiddenLimit;
-#[doc(hidden)]
 pub use usage::{DiskUse, is_same_disk};
 
 /// The number of free inodes below which a disk counts as nearly full. Merges and snapshots need
@@ -115,7 +113,6 @@ impl Space {
 
     /// Makes a quota of btrfs give back the room of deleted files, which it otherwise does every 30
     /// seconds. Blocks.
-    #[doc(hidden)]
     pub fn settle_quota(&self) {
         if let Some(subvolume) = Subvolume::of(&self.path)
             && subvolume.room_bytes().is_some()
@@ -127,7 +124,6 @@ impl Space {
 
 impl Watermarks {
     /// Returns the level of a disk with so much free space.
-    #[doc(hidden)]
     pub fn level(&self, free_bytes: u64) -> SpaceLevel {
         if free_bytes < self.low_bytes / CRITICAL_PART {
             SpaceLevel::Critical

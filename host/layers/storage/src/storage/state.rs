@@ -61,20 +61,17 @@ pub trait StateStore: Send + Sync + 'static {
 
     /// Merges the files of a slice of the keys that begins at `from`, which drops overwritten and
     /// removed pairs. Returns the start of the next slice, if there is one. Blocks.
-    #[doc(hidden)]
     fn compact(&self, _from: &[u8]) -> Option<Vec<u8>> {
         None
     }
 
     /// Returns the free disk space that the store needs to work off a backlog of flushes and
     /// merges. Returns 0 if it keeps up with the writes. May block.
-    #[doc(hidden)]
     fn backlog_room_bytes(&self) -> u64 {
         0
     }
 
     /// Returns the size of all commits since the store was opened.
-    #[doc(hidden)]
     fn written_bytes(&self) -> u64 {
         0
     }

@@ -4,7 +4,6 @@ use std::fmt;
 use std::rc::Rc;
 
 /// The keys of an object with their shapes. An expression writes `-` in a key as `_`.
-#[doc(hidden)]
 pub type ObjectMembers = &'static [(&'static str, Shape)];
 
 /// The type of a part of a document. Each part may also be null or absent.

@@ -227,7 +227,6 @@ impl Lazy {
     }
 
     /// Replaces the value at a path.
-    #[doc(hidden)]
     pub fn replace(&mut self, path: &[&str], json: &str) {
         let [key, rest @ ..] = path else { return *self = Self::of_json(json) };
         let Ok(ExpressionValue::Map(entries)) = self.get(&mut Steps(usize::MAX)) else { return };

@@ -164,7 +164,6 @@ impl Commit<'_> {
     }
 
     /// Works as [`added`](Self::added), without copying the facts.
-    #[doc(hidden)]
     pub fn valid_snapshots(&self) -> Vec<(&SnapshotFacts, Option<String>)> {
         let valid = self.snapshots().flatten().filter(|one| one.checked.is_ok());
         valid.map(|one| (&one.facts, plain_list(&one.fields))).collect()
@@ -172,7 +171,6 @@ impl Commit<'_> {
 
     /// Returns the files that the new snapshots name, each with the id and time of its snapshot:
     /// manifest lists, also encrypted ones, and the manifests that format 1 may have instead.
-    #[doc(hidden)]
     pub fn named_files(&self) -> Vec<(i64, i64, String)> {
         let mut named = Vec::new();
         for NewSnapshot { fields, facts, .. } in self.snapshots().flatten() {

@@ -15,7 +15,6 @@ const SEARCHED_MAX: usize = 1000;
 impl Table<'_> {
     /// Returns the table in another folder, and without all files that the lake may delete while a
     /// tag holds this state: older snapshots, statistics, and earlier documents.
-    #[doc(hidden)]
     pub fn into_base(mut self, location: String) -> Result<Self> {
         self.keep_progress()?;
         self.refs.retain(|name, _| !is_reserved(name));
@@ -45,7 +44,6 @@ impl Table<'_> {
     }
 
     /// Gives new snapshots other manifest lists, and the mark that tells a repeated commit.
-    #[doc(hidden)]
     pub fn replace_lists(&mut self, lists: &BTreeMap<i64, String>) -> Result<()> {
         const LIST: &str = "manifest-list";
         for one in &mut self.snapshots {
@@ -58,13 +56,11 @@ impl Table<'_> {
     }
 
     /// Adds a document to the metadata log.
-    #[doc(hidden)]
     pub fn remember_document(&mut self, location: &str) {
         self.metadata_log.push(super::table::log_entry(self.last_updated_ms, location).into());
     }
 
     /// Empties the metadata log.
-    #[doc(hidden)]
     pub fn clear_metadata_log(&mut self) {
         self.metadata_log.clear();
     }

@@ -20,7 +20,6 @@ mod layout;
 mod races;
 mod restore;
 mod reuse;
-#[doc(hidden)]
 pub mod table_merge;
 
 pub use restore::Restored;

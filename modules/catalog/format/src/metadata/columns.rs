@@ -109,7 +109,6 @@ pub fn of(schema: &Schema) -> Vec<Column> {
 
 /// Returns the names of the columns that only `new` has, of those that only `old` has, and of those
 /// whose definitions differ.
-#[doc(hidden)]
 pub fn differences<'c>(old: &'c [Column], new: &'c [Column]) -> [Vec<&'c str>; 3] {
     let [old, new] =
         [old, new].map(|all| BTreeMap::from_iter(all.iter().map(|it| (&*it.name, it))));

@@ -43,7 +43,6 @@ const TABLE_UPDATES: [&str; 23] = [
 /// The updates that only views have.
 const VIEW_UPDATES: [&str; 2] = ["add-view-version", "set-current-view-version"];
 /// The actions of both kinds.
-#[doc(hidden)]
 pub const ALL_UPDATES: [&str; TABLE_UPDATES.len() + VIEW_UPDATES.len()] = {
     let mut all = [""; _];
     let (first, last) = all.split_at_mut(TABLE_UPDATES.len());
@@ -64,13 +63,11 @@ pub struct Commit<'a> {
     pub(super) updates: Vec<Update<'a>>,
     /// The digest of the request; in a transaction, of all its commits.
     digest: [u8; 16],
-    #[doc(hidden)]
     pub cleanup: Cleanup,
 }
 
 /// The files that a client deletes after its expiry has succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Cleanup {
     /// The client may delete the files of all snapshots that its request names.
     Named,
@@ -266,13 +263,11 @@ impl<'a> Commit<'a> {
     }
 
     /// Returns whether the request names a snapshot to remove, which the table need not have.
-    #[doc(hidden)]
     pub fn removes_snapshots(&self) -> bool {
         self.removed_snapshots().next().is_some()
     }
 
     /// Returns whether the request removes nothing but snapshots and their statistics.
-    #[doc(hidden)]
     pub fn only_expires(&self) -> bool {
         self.updates.iter().all(|update| EXPIRY.contains(&update.action))
     }

@@ -92,14 +92,12 @@ fn moves(
 
 impl Summary {
     /// Returns whether the change was prepared while no rule was bound.
-    #[doc(hidden)]
     pub fn lacks_evidence(&self) -> bool {
         self.has_facts() && !self.carries::<Evidence>()
     }
 
     /// Leaves out the large facts for rules, so that they make no command too large. Rules then
     /// lack these members, and the next commit brings the structure again.
-    #[doc(hidden)]
     pub fn lighten(&mut self) {
         if self.carries::<Structure>() {
             self.carry(&Structure::default());

@@ -107,7 +107,6 @@ impl Table<'_> {
     }
 
     /// Returns what expires at `now_ms`. `used_ms` tells when a snapshot stopped being a head.
-    #[doc(hidden)]
     pub fn expiry_by_use(
         &self,
         policy: &Policy,

@@ -105,7 +105,6 @@ fn section(text: &str) -> Option<(Vec<u8>, &str)> {
 
 impl Summary {
     /// Returns false for the summaries of release 0.2.3 and earlier, which have no facts.
-    #[doc(hidden)]
     pub fn has_facts(&self) -> bool {
         self.facts.is_some() && self.effects.is_some()
     }
@@ -115,19 +114,16 @@ impl Summary {
     }
 
     /// Returns whether the summary has a fact of this type.
-    #[doc(hidden)]
     pub fn carries<T: Carried>(&self) -> bool {
         self.find::<T>().is_some()
     }
 
     /// Returns the fact of this type.
-    #[doc(hidden)]
     pub fn carried<T: Carried>(&self) -> Option<T> {
         self.find().cloned()
     }
 
     /// Adds a fact, in the place of any of the same type.
-    #[doc(hidden)]
     pub fn carry<T: Carried>(&mut self, fact: &T) {
         let facts = self.facts.get_or_insert_default();
         facts.retain(|other| T::of(other).is_none());

@@ -230,7 +230,6 @@ impl<'a> Table<'a> {
     }
 
     /// Cancels the expiry of held snapshots that are heads again, so that their age begins anew.
-    #[doc(hidden)]
     pub fn revive_heads(&mut self) {
         if self.holds().next().is_none() {
             return;

@@ -58,13 +58,11 @@ pub(super) fn measure(text: &str) -> Extent {
 
 /// Returns the text of a request. Fails if it is not UTF-8, or exceeds [`DEPTH_MAX`] or
 /// [`VALUES_MAX`].
-#[doc(hidden)]
 pub fn request(body: &[u8]) -> Result<&str> {
     limited(body, VALUES_MAX)
 }
 
 /// Works as [`request`] with another limit for the number of values.
-#[doc(hidden)]
 pub fn limited(bytes: &[u8], values_max: usize) -> Result<&str> {
     let text = text_of(bytes)?;
     let Extent { depth, values, .. } = measure(text);
@@ -90,14 +88,12 @@ pub(crate) fn read<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T> {
 
 /// An object whose values are not parsed yet. Names are unique.
 #[derive(Debug, Clone, Default)]
-#[doc(hidden)]
 pub struct Object<'a> {
     fields: Vec<(Cow<'a, str>, &'a str)>,
 }
 
 impl<'a> Object<'a> {
     /// Reads an object.
-    #[doc(hidden)]
     pub fn parse(text: &'a str) -> Result<Self> {
         Self::parse_with(text, []).map(|(object, [])| object)
     }
@@ -116,7 +112,6 @@ impl<'a> Object<'a> {
     }
 
     /// Returns the text of a field, unless it is missing or null.
-    #[doc(hidden)]
     pub fn raw(&self, name: &str) -> Option<&'a str> {
         let found = self.fields.iter().find(|(field, _)| field == name);
         found.map(|(_, text)| *text).filter(|text| *text != "null")
@@ -128,13 +123,11 @@ impl<'a> Object<'a> {
     }
 
     /// Returns the text of a field that must be there.
-    #[doc(hidden)]
     pub fn need_raw(&self, name: &str) -> Result<&'a str> {
         self.raw(name).ok_or_else(|| missing(name))
     }
 
     /// Returns the value of a field, or `None` if it is missing or null.
-    #[doc(hidden)]
     pub fn get<T: Deserialize<'a>>(&self, name: &str) -> Result<Option<T>> {
         let Some(text) = self.raw(name) else { return Ok(None) };
         let value = serde_json::from_str(text).map_err(|error| {
@@ -147,7 +140,6 @@ impl<'a> Object<'a> {
     }
 
     /// Returns the value of a field that must be there.
-    #[doc(hidden)]
     pub fn need<T: Deserialize<'a>>(&self, name: &str) -> Result<T> {
         self.get(name)?.ok_or_else(|| missing(name))
     }
@@ -311,32 +303,27 @@ impl<'de, const N: usize> Visitor<'de> for ObjectVisitor<'_, N> {
 
 /// Writes a JSON text. It sets the commas by itself.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct Output {
     text: Vec<u8>,
 }
 
 impl Output {
     /// Creates an output with room for this many bytes.
-    #[doc(hidden)]
     pub fn with_capacity(bytes: usize) -> Self {
         Self { text: Vec::with_capacity(bytes) }
     }
 
     /// Begins an object or array.
-    #[doc(hidden)]
     pub fn open(&mut self, bracket: char) {
         self.raw(bracket.encode_utf8(&mut [0; 4]));
     }
 
     /// Ends an object or array.
-    #[doc(hidden)]
     pub fn close(&mut self, bracket: char) {
         self.text.extend(bracket.encode_utf8(&mut [0; 4]).as_bytes());
     }
 
     /// Writes the name of a field. Its value must follow.
-    #[doc(hidden)]
     pub fn field(&mut self, name: &str) -> &mut Self {
         self.string(name);
         self.text.push(b':');
@@ -344,14 +331,12 @@ impl Output {
     }
 
     /// Writes a string.
-    #[doc(hidden)]
     pub fn string(&mut self, text: &str) {
         self.separate();
         serde_json::to_writer(&mut self.text, text).expect("a string can be written to memory");
     }
 
     /// Writes an integer.
-    #[doc(hidden)]
     pub fn number(&mut self, number: impl Into<i64>) {
         self.separate();
         let number: i64 = number.into();
@@ -359,13 +344,11 @@ impl Output {
     }
 
     /// Writes `true` or `false`.
-    #[doc(hidden)]
     pub fn flag(&mut self, flag: bool) {
         self.raw(if flag { "true" } else { "false" });
     }
 
     /// Writes a value that is JSON already.
-    #[doc(hidden)]
     pub fn raw(&mut self, text: &str) {
         self.separate();
         self.text.extend(text.as_bytes());
@@ -379,7 +362,6 @@ impl Output {
     }
 
     /// Writes an array of strings.
-    #[doc(hidden)]
     pub fn strings(&mut self, texts: impl IntoIterator<Item: AsRef<str>>) {
         self.open('[');
         texts.into_iter().for_each(|text| self.string(text.as_ref()));
@@ -387,7 +369,6 @@ impl Output {
     }
 
     /// Writes an array with an object for each item.
-    #[doc(hidden)]
     pub fn objects<T>(&mut self, items: &[T], fields: impl Fn(&mut Self, &T)) {
         self.open('[');
         for item in items {
@@ -399,7 +380,6 @@ impl Output {
     }
 
     /// Writes an object of strings.
-    #[doc(hidden)]
     pub fn map(&mut self, pairs: &BTreeMap<String, String>) {
         self.open('{');
         for (key, value) in pairs {
@@ -409,20 +389,17 @@ impl Output {
     }
 
     /// Returns the text.
-    #[doc(hidden)]
     pub fn finish(self) -> String {
         String::from_utf8(self.text).expect("only UTF-8 was written")
     }
 
     /// Returns the number of bytes written so far.
-    #[doc(hidden)]
     #[expect(clippy::len_without_is_empty, reason = "callers compare it with limits")]
     pub fn len(&self) -> usize {
         self.text.len()
     }
 
     /// Returns the text as bytes.
-    #[doc(hidden)]
     pub fn into_bytes(self) -> Vec<u8> {
         self.text
     }

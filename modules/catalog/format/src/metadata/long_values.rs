@@ -28,7 +28,6 @@ pub fn may_be_cut(name: &str, value: &str) -> bool {
 
 impl Summary {
     /// Adds the long values of the changed properties, as many as fit.
-    #[doc(hidden)]
     pub fn carry_values(&mut self, old: Option<&Properties>, new: &Properties) {
         let mut room = BYTES_MAX;
         let [after, before] = [Some(new), old].map(|side| {

@@ -30,12 +30,10 @@ pub struct SortField {
 }
 
 impl SortField {
-    #[doc(hidden)]
     pub fn direction(&self) -> &'static str {
         if self.descending { "desc" } else { "asc" }
     }
 
-    #[doc(hidden)]
     pub fn null_order(&self) -> &'static str {
         if self.nulls_first { "nulls-first" } else { "nulls-last" }
     }

@@ -12,7 +12,6 @@ use crate::maintenance::resembled;
 mod client_settings;
 mod values;
 
-#[doc(hidden)]
 pub use client_settings::is_client_setting;
 pub use values::check_value;
 
@@ -46,11 +45,9 @@ pub const CHECK_APPENDS: &str = "commit.check-appends";
 /// The property that switches the merging of appends on.
 pub const MERGE_APPENDS: &str = "commit.merge-appends";
 /// The condition for new rows, and its maximum length in characters.
-#[doc(hidden)]
 pub const ROW_CONDITION: &str = "rule.rows";
 pub(crate) const CONDITION_CHARS_MAX: usize = 2000;
 /// The property that says whether files of the table may be deleted.
-#[doc(hidden)]
 pub const GC: &str = "gc.enabled";
 /// The property that has the documents deleted which a table no longer remembers.
 pub(crate) const DELETE_AFTER_COMMIT: &str = "write.metadata.delete-after-commit.enabled";
@@ -61,7 +58,6 @@ const ENCRYPTION: [&str; 2] = ["encryption.key-id", "encryption.data-key-length"
 /// The beginning of the properties that say which statistics the files have for a column.
 pub const COLUMN_METRICS: &str = "write.metadata.metrics.column.";
 /// The beginnings of the properties whose names end with a column.
-#[doc(hidden)]
 pub const OF_COLUMN: [&str; 5] = [
     COLUMN_METRICS,
     "write.parquet.bloom-filter-enabled.column.",
@@ -70,7 +66,6 @@ pub const OF_COLUMN: [&str; 5] = [
     "write.parquet.stats-enabled.column.",
 ];
 /// The properties whose values are columns, separated by commas.
-#[doc(hidden)]
 pub const COLUMN_LISTS: [&str; 2] = ["write.orc.bloom.filter.columns", "orc.bloom.filter.columns"];
 
 /// Returns a flag as Iceberg's Java library reads it: each value but `true` is false.
@@ -90,7 +85,6 @@ pub fn deletes_old_documents(properties: &Properties) -> bool {
 
 /// Returns whether a property has a say in the encryption of a table's files. In a table without a
 /// key, a name such as `encryption.algorithm` is only somebody's note.
-#[doc(hidden)]
 pub fn governs_encryption(name: &str, properties: &Properties) -> bool {
     let is_encrypted = ENCRYPTION.iter().any(|setting| properties.contains_key(*setting));
     ENCRYPTION.contains(&name) || (is_encrypted && name.starts_with("encryption."))

@@ -5,7 +5,6 @@ use super::snapshot::{MAIN, SnapshotRef};
 
 impl Commit<'_> {
     /// Returns whether the commit continues `main` with one `replace`, and does nothing else.
-    #[doc(hidden)]
     pub fn only_replaces(&self) -> bool {
         let [add, set] = &self.updates[..] else { return false };
         if (add.action, set.action) != ("add-snapshot", "set-snapshot-ref") || self.creates() {

@@ -116,19 +116,16 @@ impl SnapshotFacts {
     }
 
     /// Returns a count of the summary, for example `added-records`.
-    #[doc(hidden)]
     pub fn count(&self, name: &str) -> Option<u64> {
         self.summary.get(name)?.parse().ok()
     }
 
     /// Returns whether the summary counts new delete files, or new deletes by position.
-    #[doc(hidden)]
     pub fn adds_deletes(&self) -> bool {
         ["added-delete-files", "added-position-deletes"].iter().any(|it| self.count(it) > Some(0))
     }
 
     /// Returns whether the summary says that Iceberg's Java library has written the snapshot.
-    #[doc(hidden)]
     pub fn is_of_java(&self) -> bool {
         self.summary.contains_key("iceberg-version")
     }

@@ -62,7 +62,6 @@ pub(super) fn progress<'s>(
 
 /// Returns the last snapshot of each streaming writer in each table of a request or document,
 /// with the name of the writer. The catalog has accepted the text.
-#[doc(hidden)]
 pub fn streaming_writers(body: &[u8]) -> Vec<(i64, String)> {
     fn items<'a>(json: &'a str, field: &str) -> impl DoubleEndedIterator<Item = &'a str> + use<'a> {
         let list = Object::parse(json).and_then(|object| object.get::<Vec<&RawValue>>(field));

@@ -28,13 +28,11 @@ const BYTES_MAX: usize = 800_000;
 /// The number of changed properties that a summary names.
 const PROPERTIES_MAX: usize = 1000;
 /// The length of a name or value in a summary, in characters. The rest is left out.
-#[doc(hidden)]
 pub const TEXT_MAX: usize = 256;
 /// The length of the names and values of these properties together, in bytes. Those that the state
 /// needs do not count.
 const PROPERTIES_BYTES_MAX: usize = 200_000;
 /// The number of dropped, of renamed and of irregular names in a summary.
-#[doc(hidden)]
 pub const NAMES_MAX: usize = 100;
 
 /// A change of a table or view, in comparison with its previous document.

@@ -134,14 +134,12 @@ impl RefList {
 
 impl Summary {
     /// Returns the summary extension. Commands of earlier releases have an empty one.
-    #[doc(hidden)]
     pub fn summary_extension(&self) -> SummaryExtension {
         self.carried().unwrap_or_default()
     }
 
     /// Adds the summary extension to the summary of these documents. `is_first` means that the
     /// state has had no summary extension of the table.
-    #[doc(hidden)]
     pub fn attach(&mut self, old: Option<&Table<'_>>, new: &Table<'_>, is_first: bool) {
         if new.snapshots.is_empty() && old.is_none_or(|old| old.snapshots.is_empty()) {
             return;
@@ -168,7 +166,6 @@ impl Summary {
     }
 
     /// Sets [`Deletes::listed`] of some snapshots in the summary extension.
-    #[doc(hidden)]
     pub fn attach_listed(&mut self, listed: &BTreeMap<i64, u64>) {
         if !listed.is_empty() {
             let mut summary_extension = self.summary_extension();

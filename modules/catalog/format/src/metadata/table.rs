@@ -130,7 +130,6 @@ impl Table<'_> {
     }
 
     /// Returns the manifest list of a snapshot, if the table has it and it is not encrypted.
-    #[doc(hidden)]
     pub fn list_of(&self, snapshot: i64) -> Option<String> {
         self.snapshot(snapshot).ok()??.list()
     }
@@ -163,7 +162,6 @@ impl Table<'_> {
     }
 
     /// Returns whether the snapshot log has a snapshot. A thin table may lack the entry.
-    #[doc(hidden)]
     pub fn has_logged(&self, snapshot: i64) -> std::result::Result<bool, Cold> {
         let is_logged = self.snapshot_log.iter().any(|(_, id)| *id == snapshot);
         if is_logged || !self.is_thin() { Ok(is_logged) } else { Err(Cold) }
@@ -200,7 +198,6 @@ impl Table<'_> {
 
     /// Takes back the entries of the metadata log that `old` has and this successor has dropped, if
     /// they name one of the `wanted` documents.
-    #[doc(hidden)]
     pub fn keep_documents(&mut self, old: &Self, wanted: impl FnOnce() -> Vec<String>) {
         let dropped =
             old.metadata_log.iter().take_while(|one| Some(*one) != self.metadata_log.first());

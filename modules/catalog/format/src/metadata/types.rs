@@ -130,7 +130,6 @@ impl Primitive {
     }
 
     /// Returns whether all engines read values of this type as `new`.
-    #[doc(hidden)]
     pub fn may_become(&self, new: &Self) -> bool {
         use Primitive::{Decimal, Double, Float, Int, Long};
         match (self, new) {

@@ -39,7 +39,6 @@ use crate::state::restore::plan::{Database, Plan};
 use crate::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
 use crate::state::webhooks::parts;
 
-#[doc(hidden)]
 pub mod large;
 
 /// The maximum number of unfinished restores of one user.

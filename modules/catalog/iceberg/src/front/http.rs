@@ -27,7 +27,6 @@ use crate::state::outcome::Outcome;
 
 mod acting;
 mod batch;
-#[doc(hidden)]
 pub mod branches;
 mod config;
 mod copies;

@@ -42,7 +42,6 @@ use crate::state::publication::{Lock, layer};
 use crate::state::removal::{self, DroppedKey};
 
 mod ages;
-#[doc(hidden)]
 pub mod filtered;
 
 /// The number of rows of a page.

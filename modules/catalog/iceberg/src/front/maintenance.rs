@@ -9,13 +9,10 @@
 //! - `execute`: `ALTER TABLE .. EXECUTE`, by which a user orders a task
 //! - [`relations`], [`health`] and `filtered`: the system tables
 
-#[doc(hidden)]
 pub mod engines;
 mod execute;
-#[doc(hidden)]
 pub mod filtered;
 pub mod health;
-#[doc(hidden)]
 pub mod parts;
 pub mod relations;
 pub mod statements;

@@ -48,7 +48,6 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 }
 
 /// Works as [`scan`], for the catalogs that the constraints name.
-#[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],

@@ -9,11 +9,8 @@
 //! - `doubts`: warnings about rules that do less than they seem to
 //! - [`relation`] and `refused`: `quorate.commit_rules` and `quorate.rule_refusals`
 
-#[doc(hidden)]
 pub mod admission;
-#[doc(hidden)]
 pub mod doubts;
-#[doc(hidden)]
 pub mod refused;
 pub mod relation;
 pub mod statements;

@@ -42,7 +42,6 @@ use crate::state::model::{Definition, Kind, Namespace, Object, Pointer, Warehous
 use crate::state::moments::shown::{Shown, read_only};
 
 pub mod alter;
-#[doc(hidden)]
 pub mod branches;
 pub mod catalogs;
 mod column_search;
@@ -50,22 +49,18 @@ mod columns;
 pub mod create;
 mod defaults;
 mod definition;
-#[doc(hidden)]
 pub mod erasure;
 mod history;
 mod layout;
 pub mod list;
 pub mod moments;
-#[doc(hidden)]
 pub mod names;
 mod paths;
 mod properties;
 pub mod recycled;
-#[doc(hidden)]
 pub mod rollback;
 pub mod select;
 pub mod show;
-#[doc(hidden)]
 pub mod table_names;
 pub mod types;
 pub(crate) mod unwritable;

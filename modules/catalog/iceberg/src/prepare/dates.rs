@@ -23,7 +23,6 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the document is gone or damaged.
-    #[doc(hidden)]
     pub fn redate(
         &self,
         warehouse: &Warehouse,

@@ -83,7 +83,6 @@ impl<'a> Scope<'a> {
     }
 
     /// Lets a document stay with the host. The module then needs memory for one copy at most.
-    #[doc(hidden)]
     pub fn hold(&self, location: &str) {
         parts::read_as(self.store, location, Reading { is_held: true, ..Reading::default() });
     }

@@ -208,7 +208,6 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if a document is gone or damaged, or if the request can read no more.
-    #[doc(hidden)]
     pub fn table_merge(
         &self,
         table_merge: &TableMerge<'_>,

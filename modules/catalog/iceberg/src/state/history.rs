@@ -10,12 +10,10 @@ use super::keys::{HISTORY, SNAPSHOTS};
 use super::model::Commit;
 use crate::shared::keys::tag;
 
-#[doc(hidden)]
 pub mod notes;
 pub(crate) mod rows;
 
 /// The times at which snapshots were last a head, by history and snapshot id.
-#[doc(hidden)]
 pub const USED: Table<(u64, i64), u64> = Table::new(tag::USED);
 
 /// Adds a snapshot to a history under a new number. The history may still have an expired snapshot

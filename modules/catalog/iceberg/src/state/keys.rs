@@ -291,7 +291,6 @@ pub(crate) fn new_id(store: &mut dyn WriteStore) -> u64 {
 
 /// Returns the newest dropped tables and views with the name of a live one, and whether older ones
 /// may exist.
-#[doc(hidden)]
 pub fn dropped_namesakes(
     store: &dyn ReadStore,
     id: u64,

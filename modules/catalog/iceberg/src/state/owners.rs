@@ -29,7 +29,6 @@ pub use crate::state::model::owner::{Folder, Holder, Owner, Part, Role, prefix};
 
 pub mod databases;
 pub mod migration;
-#[doc(hidden)]
 pub mod path_owners;
 
 /// The number of owners that one search reads. Callers refuse a folder that overlaps with so many.

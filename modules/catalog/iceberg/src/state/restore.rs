@@ -36,7 +36,6 @@ pub(crate) mod covers;
 pub mod edits;
 pub mod ending;
 mod fingerprint;
-#[doc(hidden)]
 pub mod footprints;
 pub mod large;
 pub mod plan;

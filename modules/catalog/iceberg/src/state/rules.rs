@@ -34,13 +34,10 @@ mod append_only;
 pub mod bindings;
 pub(crate) mod blinding;
 mod columns;
-#[doc(hidden)]
 pub mod counts;
-#[doc(hidden)]
 pub mod expression;
 mod format;
 pub mod guards;
-#[doc(hidden)]
 pub mod inherited_bindings;
 pub(crate) mod json;
 pub(crate) mod judge;
@@ -51,11 +48,9 @@ mod no_drop;
 pub(crate) mod object_facts;
 mod once;
 pub(crate) mod provenance;
-#[doc(hidden)]
 pub mod refusals;
 mod required;
 pub(crate) mod rows;
-#[doc(hidden)]
 pub mod structures;
 pub(super) mod switches;
 

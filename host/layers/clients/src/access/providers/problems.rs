@@ -67,7 +67,6 @@ impl Providers {
 
     /// Returns the problems of an integration: older ones that take its tokens, and what tokens
     /// have lacked at this frontend since its properties last changed.
-    #[doc(hidden)]
     pub fn problems(&self, id: u64) -> Vec<String> {
         let accounts = self.source.accounts();
         let Some(own) = accounts.integrations().get(&id) else { return Vec::new() };
@@ -84,7 +83,6 @@ impl Providers {
     }
 
     /// Returns the warnings for the statement that has created or changed an integration.
-    #[doc(hidden)]
     pub fn warnings(&self, id: u64) -> Vec<String> {
         let accounts = self.source.accounts();
         let all = accounts.integrations();

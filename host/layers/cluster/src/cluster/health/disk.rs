@@ -21,7 +21,6 @@ pub(super) struct Disks {
     pub others: Mutex<BTreeMap<NodeId, String>>,
 }
 
-#[doc(hidden)]
 impl Health {
     /// Returns the last measurement of this frontend's disk.
     pub fn disk_use(&self) -> Option<DiskUse> {

@@ -60,7 +60,6 @@ impl Rules {
 }
 
 /// Returns whether a host is `localhost` or a loopback address.
-#[doc(hidden)]
 pub fn is_loopback(host: &str) -> bool {
     host.eq_ignore_ascii_case("localhost")
         || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())

@@ -229,7 +229,6 @@ impl Health {
     }
 
     /// Returns the pace of a frontend that was just asked.
-    #[doc(hidden)]
     pub fn pace(&self, one: &Asked) -> Option<Pace> {
         if one.node == self.cluster().identity().node {
             return Some(self.cluster().node().pace());
@@ -280,7 +279,6 @@ impl Health {
 
     /// Returns whether this frontend leads, although an administrator has moved it to an address at
     /// which it does not answer. Another name of the same machine does no harm.
-    #[doc(hidden)]
     pub async fn is_misplaced_leader(&self) -> bool {
         // No successor can tell such a frontend of its election.
         let leads =

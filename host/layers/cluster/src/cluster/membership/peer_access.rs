@@ -121,7 +121,6 @@ impl PeerAccess {
     }
 
     /// Works as [`guard_consensus`](Self::guard_consensus), for any service of `peer.proto`.
-    #[doc(hidden)]
     pub fn guard<S>(&self, service: S) -> InterceptedService<S, impl Interceptor + Clone + use<S>> {
         let access = self.clone();
         InterceptedService::new(service, move |request: Request<()>| {

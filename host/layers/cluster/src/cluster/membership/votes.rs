@@ -30,7 +30,6 @@ const ASK_INTERVAL: Duration = Duration::from_millis(100);
 const SILENCES_MAX: u32 = 3;
 
 /// A frontend that is to lose its vote.
-#[doc(hidden)]
 pub struct Leaver {
     pub node: NodeId,
     pub address: Address,
@@ -98,7 +97,6 @@ impl Cluster {
     ///
     /// # Errors
     /// If the deadline or [`CHANGE_TIMEOUT`] passes first.
-    #[doc(hidden)]
     pub async fn until_votes_taken(
         &self,
         leavers: &[Leaver],
@@ -139,7 +137,6 @@ impl Cluster {
 
     /// Delays a stop while this frontend is about to lose its vote, because it may never return.
     /// Ends [`STOP_TIMEOUT`] after `began` at the latest.
-    #[doc(hidden)]
     pub async fn finish_leaving(&self, began: Instant) {
         let status = self.node().status();
         if status.applied_lsn < status.last_lsn && self.hears_leader() {
@@ -159,7 +156,6 @@ impl Cluster {
 
     /// Names the former followers whose votes may be missing, and says what to do. Returns `None`
     /// if there are none, or if this frontend has contact with a leader that has a majority.
-    #[doc(hidden)]
     pub fn awaited_votes(&self) -> Option<String> {
         if self.node().contact().is_recent() {
             return None;
@@ -182,7 +178,6 @@ impl Cluster {
 impl Health {
     /// Waits until the follower at an address votes. Returns a warning if it is down, or if the
     /// deadline or [`CHANGE_TIMEOUT`] passes first.
-    #[doc(hidden)]
     pub async fn until_voting(&self, address: &Address, deadline: Instant) -> Option<String> {
         let (own, machine) = (self.cluster().identity().node, self.cluster().machine());
         let all = machine.view().frontends();

@@ -161,7 +161,6 @@ pub async fn install(
 ///
 /// # Errors
 /// A refusal by the state; no leader before the deadline; an unknown outcome.
-#[doc(hidden)]
 pub async fn renew(
     cluster: &Cluster,
     caller: &Caller,

@@ -23,7 +23,6 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::budget::Budget;
-#[doc(hidden)]
 pub use self::users::UserShare;
 use crate::cluster::Cluster;
 use crate::state_machine::{Active, BYTE_WORK, WorkKind};
@@ -101,7 +100,6 @@ impl ModuleLoad {
 
 /// The size of a command, as far as it is known before the command runs.
 #[derive(Debug, Clone, Copy)]
-#[doc(hidden)]
 pub struct CommandSize {
     pub bytes: u64,
     /// The number of calls, which is 1 unless the command is a batch.
@@ -123,7 +121,6 @@ impl Cluster {
     }
 
     /// Works as [`admit`](Self::admit), also for a batch.
-    #[doc(hidden)]
     pub async fn admit_calls(
         &self,
         module: &Active,

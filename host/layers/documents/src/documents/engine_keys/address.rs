@@ -25,7 +25,6 @@ pub(super) struct Chosen {
 impl EngineKeys {
     /// Returns a warning for each section whose keys are for a store outside AWS, and reach engines
     /// without its endpoint. Says nothing about unusable files. Blocks.
-    #[doc(hidden)]
     pub fn doubts(&self) -> Vec<String> {
         let read = self.file.as_deref().and_then(|file| read_file(KEY, file, parse).ok());
         let Some((sections, _)) = read else { return Vec::new() };

@@ -78,7 +78,6 @@ impl ArchiveManifest {
 }
 
 /// A part of one file of the snapshot.
-#[doc(hidden)]
 pub struct Chunk {
     pub file: u64,
     pub offset: u64,

@@ -65,7 +65,6 @@ pub enum ArchiveError {
 }
 
 /// A part of a backup whose block checksum is correct.
-#[doc(hidden)]
 pub enum Part<'a> {
     /// The manifest. It is the first part.
     Manifest(&'a ArchiveManifest),
@@ -77,7 +76,6 @@ pub enum Part<'a> {
 }
 
 /// The decoders for the payloads of blocks.
-#[doc(hidden)]
 pub struct Layout {
     /// True for the backups of release df14fc4, which have the same version and the same blocks.
     pub is_earlier: bool,

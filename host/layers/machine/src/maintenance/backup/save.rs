@@ -99,7 +99,6 @@ impl Backups {
     }
 
     /// Returns the manifest of the same backup with the log up to a later, applied entry. Blocks.
-    #[doc(hidden)]
     pub fn extended(&self, manifest: ArchiveManifest, lsn: Lsn) -> Result<ArchiveManifest, String> {
         let view = self.machine.view();
         if lsn.0 < manifest.last.index {
@@ -161,7 +160,6 @@ impl Saving {
     }
 
     /// Replaces the manifest by an [extended](Backups::extended) one.
-    #[doc(hidden)]
     pub fn set_manifest(&mut self, manifest: ArchiveManifest) {
         assert!(matches!(self.step, Step::Header), "no part was returned yet");
         assert_eq!(manifest.snapshot, self.manifest.snapshot);
@@ -169,7 +167,6 @@ impl Saving {
     }
 
     /// Returns whether the last part was returned. Before, no complete file can exist.
-    #[doc(hidden)]
     pub fn is_complete(&self) -> bool {
         matches!(self.step, Step::End)
     }

@@ -8,14 +8,12 @@ use crate::types::Caller;
 impl Accounts {
     /// Returns whether the caller was granted `IMPERSONATE` on anybody. The role `root` does not
     /// count as such a grant.
-    #[doc(hidden)]
     pub fn acts_for_others(&self, caller: &Caller) -> bool {
         !self.impersonated_by(caller).is_empty()
     }
 
     /// Returns whether the caller may act for a user whom it only names. No grant covers a user
     /// with the role `root` or `cluster_admin`.
-    #[doc(hidden)]
     pub fn may_act_for(&self, caller: &Caller, user: u64) -> bool {
         self.users.contains_key(&user)
             && user != ROOT_USER
@@ -25,7 +23,6 @@ impl Accounts {
 
     /// Returns the names of the login that acts for the caller, and of the caller. Returns none if
     /// the caller acts for itself.
-    #[doc(hidden)]
     pub fn acting(&self, caller: &Caller) -> Vec<String> {
         let actor = actor(&caller.roles).and_then(|id| self.users.get(&id));
         actor.map_or_else(Vec::new, |actor| vec![actor.name.name.clone(), caller.name.clone()])

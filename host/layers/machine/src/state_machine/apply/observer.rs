@@ -31,7 +31,6 @@ pub trait Observer {
     }
 
     /// Is called after a command for the clock ran, instead of the two methods above.
-    #[doc(hidden)]
     fn clock_command(&mut self, _: &EntryContext, _: ClockCommand, _: &CommandResult<'_>) {}
 
     /// Is called after the digest of an entry is computed. The topmost savepoint of `overlay` holds

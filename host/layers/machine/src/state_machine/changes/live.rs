@@ -12,7 +12,6 @@ use crate::types::{EventPosition, Lsn, ViewError};
 
 /// An event for applications.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct RecordedEvent {
     /// The position after the event.
     pub position: EventPosition,
@@ -27,7 +26,6 @@ impl MachineView {
     ///
     /// # Errors
     /// Fails if storage cannot be read.
-    #[doc(hidden)]
     pub fn rows_since(&self, module: &str) -> Result<Option<Lsn>, ViewError> {
         let Some(active) = self.module(Some(module)) else { return Ok(None) };
         let attempts = Activation::load_all(self.store(), active.place())?;
@@ -37,7 +35,6 @@ impl MachineView {
 
     /// Returns the position after the command at `index` in the entry `lsn`. If this view lacks the
     /// changes of the entry, returns the position before the entry, which skips no event. Blocks.
-    #[doc(hidden)]
     pub fn position_after_command(&self, lsn: Lsn, index: u32) -> EventPosition {
         let history = self.cluster().unwrap_or_default();
         let before = EventPosition::after_entry(history, Lsn(lsn.0.saturating_sub(1)));
@@ -57,7 +54,6 @@ impl MachineView {
     ///
     /// # Errors
     /// As [`changes`](Self::changes).
-    #[doc(hidden)]
     pub fn live_events(
         &self,
         wanted: &str,

@@ -69,7 +69,6 @@ impl MachineView {
     ///
     /// # Errors
     /// Fails if storage cannot be read.
-    #[doc(hidden)]
     pub fn changes_beyond(&self, bytes_max: usize) -> Result<Option<Lsn>, ViewError> {
         let range = Range { low: keys::CHANGES, high: &keys::end(keys::CHANGES), reverse: true };
         let newest = self.store().scan(range, usize::MAX, bytes_max)?;

@@ -125,7 +125,6 @@ impl Record {
 
 impl MachineView {
     /// Returns whether steps are under way that complete an index of a module. Blocks.
-    #[doc(hidden)]
     pub fn builds_index(&self, module: Option<&str>) -> bool {
         let Some(active) = self.module(module) else { return false };
         let steps = self.place(active.place()).migration.as_ref();

@@ -16,7 +16,6 @@ const COMPANY_US: u64 = 1_000_000;
 
 /// The work in company, by the names of the modules beside the default one. Clones share it.
 #[derive(Clone, Default)]
-#[doc(hidden)]
 pub struct ContestedWork(Arc<Mutex<Modules>>);
 
 #[derive(Default)]

@@ -6,7 +6,6 @@ use crate::types::{Lsn, Outcome, Rejection};
 use crate::wasm::{EntryContext, EntryRun, Overlay, ReadCall};
 
 /// The result of a trial.
-#[doc(hidden)]
 pub struct Tried {
     /// The work that applying the command would take.
     pub work: u64,

@@ -19,7 +19,6 @@ const USERS_MAX: usize = 4096;
 
 /// The work by the ids of users. Clones share it.
 #[derive(Clone, Default)]
-#[doc(hidden)]
 pub struct UserWork(Arc<Mutex<Users>>);
 
 #[derive(Default)]
@@ -31,7 +30,6 @@ struct Users {
 }
 
 /// Returns the part of a command's work that is not ordinary.
-#[doc(hidden)]
 pub fn excess(work: u64) -> u64 {
     work.saturating_sub(ORDINARY_WORK)
 }

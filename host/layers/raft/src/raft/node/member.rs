@@ -165,7 +165,6 @@ impl Node {
 
     /// Returns whether a voter has just failed to take over from this frontend. A handover that no
     /// operator has asked for must not choose it.
-    #[doc(hidden)]
     pub fn has_failed_to_take_over(&self, voter: NodeId) -> bool {
         self.service.lease.successors.has_failed(voter)
     }

@@ -45,7 +45,6 @@ impl Node {
     }
 
     /// Returns whether the others are far away, and heartbeats show that a leader has a majority.
-    #[doc(hidden)]
     pub fn has_distant_contact(&self) -> bool {
         let trips = &self.service.lease.round_trips;
         // A reply counts from its heartbeat, and reaches an observer by two more messages.
@@ -56,7 +55,6 @@ impl Node {
     }
 
     /// Returns the reason why a request that needs the leader would fail here, if there is one.
-    #[doc(hidden)]
     pub fn leader_problem(&self) -> Option<String> {
         let contact = self.contact();
         let of_calls = || self.probes.problem(contact.limit);
@@ -64,7 +62,6 @@ impl Node {
     }
 
     /// Returns the reason why this frontend learns of no more entries, once that is certain.
-    #[doc(hidden)]
     pub fn log_problem(&self) -> Option<String> {
         let contact = self.contact();
         let is_lost = contact.silence >= contact.limit;
@@ -84,61 +81,51 @@ impl Node {
     }
 
     /// Returns the usual round trip to the leader or, on the leader, to the farthest voter.
-    #[doc(hidden)]
     pub fn round_trip(&self) -> Duration {
         self.service.lease.round_trips.longest()
     }
 
     /// Returns the time limit of a call that has `limit` while no link is slow.
-    #[doc(hidden)]
     pub fn patience(&self, limit: Duration) -> Duration {
         self.service.lease.round_trips.patience(limit)
     }
 
     /// Notes what another frontend says of its link.
-    #[doc(hidden)]
     pub fn note_link(&self, pace: Pace) {
         self.service.lease.paces.note_link(pace);
     }
 
     /// Returns the speed of this frontend's disk and link.
-    #[doc(hidden)]
     pub fn pace(&self) -> Pace {
         self.service.lease.paces.own()
     }
 
     /// Returns, on a leader, the other voters that answer. Those of 0.4.0 report no disk.
-    #[doc(hidden)]
     pub fn other_disks(&self) -> BTreeMap<NodeId, Option<DiskSpeed>> {
         self.service.lease.paces.disks()
     }
 
     /// Sets the bytes of commands per second that this frontend asks its leader not to exceed.
-    #[doc(hidden)]
     pub fn ask_for_write_limit(&self, bytes_per_second: Option<u64>) {
         *self.service.lease.paces.write_limit.lock() = bytes_per_second;
     }
 
     /// Returns, on a leader, the lowest write limit that another voter asks for.
-    #[doc(hidden)]
     pub fn others_write_limit(&self) -> Option<u64> {
         self.service.lease.paces.others_write_limit()
     }
 
     /// Returns the last LSN that a leader had applied when it answered a probe of this frontend.
-    #[doc(hidden)]
     pub fn leader_lsn(&self) -> u64 {
         self.probes.leader_lsn()
     }
 
     /// Returns the time that slow disks may add to a transfer of leadership.
-    #[doc(hidden)]
     pub fn transfer_time(&self) -> Duration {
         self.service.lease.paces.transfer_time()
     }
 
     /// Waits until the upstream of this observer is itself far behind the leader.
-    #[doc(hidden)]
     pub async fn until_upstream_lags(&self) {
         loop {
             let goal = self.probes.leader_lsn();
@@ -151,7 +138,6 @@ impl Node {
     }
 
     /// Returns whether large entries or a snapshot are arriving.
-    #[doc(hidden)]
     pub fn is_receiving(&self) -> bool {
         self.service.lease.paces.inflow.is_moving() || self.service.receiver.progress().is_some()
     }
@@ -162,19 +148,16 @@ impl Node {
     }
 
     /// Returns the clock that this frontend compares with those of the others.
-    #[doc(hidden)]
     pub fn clock(&self) -> &AgreedClock {
         &self.probes.clock
     }
 
     /// Returns the service by which other frontends confirm their reads.
-    #[doc(hidden)]
     pub fn vote_service(&self) -> VotesServer<Service> {
         VotesServer::new(self.service.clone())
     }
 
     /// Returns the service that belongs beside [`service`](Self::service).
-    #[doc(hidden)]
     pub fn probe_service(&self) -> ProbeService {
         ProbeService::from_arc(Arc::clone(&self.probes))
     }

@@ -70,7 +70,6 @@ impl Node {
     }
 
     /// Returns the disk space that a new snapshot would free.
-    #[doc(hidden)]
     pub async fn outdated_snapshot_bytes(&self) -> u64 {
         let measured = blocking(&self.snapshots, |snapshots| {
             Ok(snapshots.newest().map_or(0, |newest| newest.outdated_bytes()))
@@ -79,21 +78,18 @@ impl Node {
     }
 
     /// Returns the snapshot and the entries that other frontends are still getting from this one.
-    #[doc(hidden)]
     pub fn needs_of_others(&self) -> Needs {
         let applied = self.applying.applied.borrow().map_or(0, |last| last.index);
         self.transfer.holds.needs(Lsn(applied))
     }
 
     /// Describes a snapshot that this frontend has failed to receive, unless it has got on since.
-    #[doc(hidden)]
     pub fn snapshot_failure(&self) -> Option<String> {
         let reason = self.service.receiver.failure()?;
         Some(format!("it cannot receive a snapshot: {reason}"))
     }
 
     /// Returns, on a leader, the members that entries or a snapshot have last failed to reach.
-    #[doc(hidden)]
     pub fn replication_failures(&self) -> Vec<(NodeId, String)> {
         let known = self.leadership.borrow().clone();
         if !known.is_leader {

@@ -11,7 +11,6 @@ use super::Node;
 use crate::raft::snapshot::send;
 use crate::types::{Batch, BatchHeader, LeaderId, NodeId};
 
-#[doc(hidden)]
 impl Node {
     /// Sets whether this frontend stands for election although it is stalled. If all voters are
     /// stalled, one of them must lead, so that an abort can be logged.

@@ -57,7 +57,6 @@ impl Node {
 
     /// Works as [`start`](Self::start). As the leader, this frontend logs no commands until `clock`
     /// is set.
-    #[doc(hidden)]
     pub async fn start_with(
         options: NodeOptions,
         log: Log,

@@ -44,7 +44,6 @@ enum Stage {
 }
 
 /// The needs of the frontends that get a snapshot, or catch up after one.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Needs {
     /// They need the entries after this one.

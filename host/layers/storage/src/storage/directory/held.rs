@@ -56,7 +56,6 @@ impl HeldDirectory {
     }
 
     /// Locks a directory that `quorate convert` reads. Returns `None` if it has the present format.
-    #[doc(hidden)]
     pub fn hold_earlier(path: &Path) -> Result<Option<Self>, DirectoryError> {
         match Self::hold(path) {
             Err(DirectoryError::Earlier(_)) => Self::lock(path).map(Some),
@@ -70,7 +69,6 @@ impl HeldDirectory {
     }
 
     /// Reads the identity. Returns `None` if the frontend never had a cluster.
-    #[doc(hidden)]
     pub fn identity(&self) -> Result<Option<Identity>, DirectoryError> {
         let Some(lines) = read_lines(&self.path, "identity")? else { return Ok(None) };
         let identity = Identity::from_lines(&lines).map(Some);

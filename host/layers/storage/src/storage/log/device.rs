@@ -109,7 +109,6 @@ pub trait LogDevice: Send + Sync + 'static {
 
     /// Gives the space of purged entries back, if that is worth a rewrite of the other entries,
     /// which have about `kept_bytes`.
-    #[doc(hidden)]
     fn reclaim(&self, _kept_bytes: u64, _allowed_bytes: u64) {}
 
     /// Reads the records of entries with these indexes in ascending order. Stops after the record

@@ -16,7 +16,6 @@ pub struct LogPin {
     _after: Arc<Lsn>,
 }
 
-#[doc(hidden)]
 impl Log {
     /// Asks to keep the entries after this one.
     pub fn pin(&self, after: Lsn) -> LogPin {

@@ -104,7 +104,6 @@ impl RocksLogDevice {
 
     /// Sets the function that is called whenever the disk refuses a write for lack of room. Only
     /// with such a function is the write repeated.
-    #[doc(hidden)]
     pub fn on_lack_of_room(&self, make_room: impl Fn() + Send + Sync + 'static) {
         self.room_maker.set(make_room);
     }

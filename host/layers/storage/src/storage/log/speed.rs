@@ -13,7 +13,6 @@ const LASTING: Duration = Duration::from_secs(5);
 const MEMORY: Duration = Duration::from_secs(30);
 
 /// The speed of a log's disk at one moment.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DiskSpeed {
     /// The median time of the latest fsyncs.
@@ -76,7 +75,6 @@ impl Syncs {
 
 impl Log {
     /// Returns the present speed of the disk.
-    #[doc(hidden)]
     pub fn speed(&self) -> DiskSpeed {
         let now = tokio::time::Instant::now().into_std();
         let state = self.state();

@@ -121,7 +121,6 @@ impl StateDirectories {
     }
 
     /// Opens the state in force for reading, if that is possible. Changes no file.
-    #[doc(hidden)]
     pub fn peek(path: &Path) -> Option<RocksState> {
         let number = read_lines(path, CURRENT).ok()??.number(NUMBER)?;
         RocksState::open_read_only(&path.join(name(number)), PEEK).ok()
@@ -135,14 +134,12 @@ impl StateDirectories {
 
     /// Sets the function that is called whenever the disk refuses a write for lack of room. Only
     /// with such a function is the write repeated. Call this before the first commit.
-    #[doc(hidden)]
     pub fn on_lack_of_room(&self, make_room: impl Fn() + Send + Sync + 'static) {
         assert_eq!(self.written_bytes(), 0, "a successor would lack the earlier commits");
         self.room_maker.set(make_room);
     }
 
     /// Sets the memory for rows that were read lately, in bytes, also for each later database.
-    #[doc(hidden)]
     pub fn limit_row_cache(&self, bytes: usize) {
         self.current.load().row_cache().limit_to(bytes);
     }

@@ -14,7 +14,6 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if a snapshot or an entry of the metadata log is damaged.
-    #[doc(hidden)]
     pub fn redated(&self, now_ms: i64) -> Result<Option<Self>> {
         let entries = self.snapshots.iter().map(|one| &one.json).chain(&self.metadata_log);
         let times = entries.filter_map(|json| find_number(json, TIME).ok());
@@ -46,7 +45,6 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if the table breaks a rule of the format.
-    #[doc(hidden)]
     pub fn repeated(&self, location: &str, now_ms: i64) -> Result<Self> {
         let change = Change { is_changed: true, ..Change::of(self.clone(), &[], now_ms, i64::MIN) };
         Ok(change.finish(self.last_updated_ms, location)?.expect("the table counts as changed"))

@@ -324,7 +324,6 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if a snapshot is invalid.
-    #[doc(hidden)]
     pub fn transplanted(&self, branch: Donor<'_>, now_ms: i64) -> Result<Self> {
         let mut new = Self {
             snapshots: Vec::new(),
@@ -342,7 +341,6 @@ impl<'a> Table<'a> {
     }
 
     /// Returns the snapshots that merges have added, each with the incarnation of its [`Donor`].
-    #[doc(hidden)]
     pub fn merged_snapshots(&self) -> impl Iterator<Item = (i64, u64)> {
         let marked = self.snapshots.iter().filter(|one| one.json.contains(INCARNATION));
         marked.filter_map(|one| {

@@ -94,7 +94,6 @@ fn has(list: &str, item: &str) -> bool {
 }
 
 /// Returns whether a client may take a property of a table for a setting of its own.
-#[doc(hidden)]
 pub fn is_client_setting(name: &str, value: &str) -> bool {
     let name = name.trim().to_ascii_lowercase();
     let (first, rest) = name.split_once('.').unwrap_or((&name, ""));

@@ -18,7 +18,6 @@ struct Ids {
 impl Structure {
     /// Returns this structure and a `new` one in such a form that equal parts have equal texts.
     /// With `by_name`, each new field gets the id of the field with its path, or else a free one.
-    #[doc(hidden)]
     pub fn paired(&self, new: &Self, by_name: bool) -> Option<[(Self, Schema); 2]> {
         let parse = |of: &Self| Schema::parse(of.schema.as_deref()?).ok();
         let (before, mut after, mut ids) = (parse(self)?, parse(new)?, Ids::default());

@@ -126,7 +126,6 @@ pub fn scan(
 }
 
 /// Returns one page of `quorate.holds`, for the objects that the constraints name.
-#[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],

@@ -34,7 +34,6 @@ pub(super) fn narrows(relation: &str, at: usize) -> bool {
 }
 
 /// Works as [`super::scan`], for the objects that the constraints name.
-#[doc(hidden)]
 pub fn scan(
     access: &Access<'_>,
     name: &str,

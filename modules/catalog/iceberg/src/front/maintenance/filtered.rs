@@ -20,7 +20,6 @@ use crate::state::maintenance::model::{ENDED, ORDERS, PLANS, Subject, TALLIES, T
 use crate::state::maintenance::queue::{ORDERS_SCHEMA, control};
 
 /// Returns one page of a system table of maintenance, or `None` if `name` is not such a table.
-#[doc(hidden)]
 pub fn scan(
     access: &Access<'_>,
     name: &str,

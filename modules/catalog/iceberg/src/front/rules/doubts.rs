@@ -192,7 +192,6 @@ impl Seen {
 }
 
 /// Returns the warnings for the command of a statement.
-#[doc(hidden)]
 pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
     let store = access.store;
     let (set, place) = match action {
@@ -273,7 +272,6 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
 }
 
 /// Returns the warning for a `GRANT` of `ALTER` that lets its grantee end a rule.
-#[doc(hidden)]
 pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
     let store = access.store;
     let warehouse = WAREHOUSES.get(store, &on.catalog)?;

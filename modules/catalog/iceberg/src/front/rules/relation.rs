@@ -45,7 +45,6 @@ pub fn scan(access: &Access<'_>, catalog: Option<&str>, cursor: Option<&[u8]>) -
 }
 
 /// Works as [`scan`], for the catalogs that the constraints name.
-#[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],

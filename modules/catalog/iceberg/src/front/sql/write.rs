@@ -147,7 +147,6 @@ impl Lake<'_> {
     }
 
     /// Evaluates `ALTER TABLE .. UNSET TBLPROPERTIES`.
-    #[doc(hidden)]
     pub fn unset_properties(
         &self,
         unset: &UnsetProperties,

@@ -56,7 +56,6 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the rules refuse the move with these facts.
-    #[doc(hidden)]
     pub fn observe_move(
         &self,
         command: &Command,

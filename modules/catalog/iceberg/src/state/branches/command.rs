@@ -16,7 +16,6 @@ use crate::state::command::Ways;
 
 /// A command for a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum BranchCommand {
     /// Creates a branch at a kept moment, or at the moment of this command.
     Create { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },

@@ -25,7 +25,6 @@ pub(crate) const ORDERS_SCHEMA: u32 = 6;
 const STEP_TASKS: u32 = 1000;
 
 /// Adds the open orders among some tasks to their index. Returns the cursor of the next step.
-#[doc(hidden)]
 pub fn index_orders(store: &mut dyn WriteStore, cursor: Option<&[u8]>) -> Option<Vec<u8>> {
     let page = TASKS.page(store, cursor, STEP_TASKS);
     for key in page.entries.iter().filter_map(|(number, task)| ORDERS.stored(number, task)) {

@@ -366,7 +366,6 @@ fn check_inner(
 
 /// Checks that the caller may have files of `tables` deleted: it must be able to switch maintenance
 /// on for the whole catalog, or to drop them with their files.
-#[doc(hidden)]
 pub fn check_deletion(
     access: &Access<'_>,
     warehouse: &Warehouse,

@@ -49,7 +49,6 @@ pub fn id_in(changed: &[u8]) -> u64 {
 }
 
 /// Decodes a value of the state.
-#[doc(hidden)]
 pub fn decoded<V: Codec>(bytes: &[u8]) -> V {
     V::unpack(bytes).expect("stored values decode")
 }

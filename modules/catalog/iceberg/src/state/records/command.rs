@@ -366,7 +366,6 @@ codec!(enum Target {
 
 /// The ways to use the storage that a client asks for, or that a catalog offers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Ways {
     pub keys: bool,
     pub signatures: bool,

@@ -26,7 +26,6 @@ pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
 /// The tags that restores have created, by warehouse, name of the user and name of the tag. Such a
 /// tag counts against a limit for its user, and not against the catalog's limit on tags. The value
 /// is true for the tag of an undo.
-#[doc(hidden)]
 pub const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
 
 /// The work of a job. Its codec numbers differ from those of `Removal`, so that no payload decodes

@@ -36,7 +36,6 @@ use crate::state::restore::covers::UndoLimit;
 use crate::state::rules::lost;
 
 mod left;
-#[doc(hidden)]
 pub mod parts;
 mod undo;
 

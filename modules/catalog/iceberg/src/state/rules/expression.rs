@@ -18,7 +18,6 @@ use crate::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
 use crate::format::rows::condition;
 use crate::state::model::Properties;
 
-#[doc(hidden)]
 pub mod shape;
 
 /// The name of the rule in a binding. The name of an installed rule has an `@`.

@@ -29,7 +29,6 @@ use crate::session::{FrontendServices, HttpReply, keep_with, require, shortened}
 /// Maximum size of a range, in bytes.
 const RANGE_BYTES_MAX: usize = 8 << 20;
 /// Maximum number of ranges that are read at once, so that commits get most calls to a store.
-#[doc(hidden)]
 pub const READS_MAX: usize = 8;
 /// Time limit for reading a range, with the wait for other ones.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);

@@ -46,7 +46,6 @@ pub struct UserShare {
 
 impl Cluster {
     /// Returns the share of a caller. The host and the role `root` need none.
-    #[doc(hidden)]
     pub fn user_share(&self, caller: &Caller) -> Option<Arc<UserShare>> {
         if caller.id == Caller::HOST.id || caller.roles.contains(&ROOT_ROLE) {
             return None;

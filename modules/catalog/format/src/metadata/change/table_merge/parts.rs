@@ -202,7 +202,6 @@ impl View<'_> {
     ///
     /// # Errors
     /// Fails with the reason of a conflict.
-    #[doc(hidden)]
     pub fn merged(&self, [base, fork]: [&Self; 2], warnings: &mut Vec<String>) -> Result<Self> {
         // Two views have the same query if restoring one to the other needs no other version.
         let differ = |one: &View<'_>, other: &View<'_>| -> Result<bool> {

@@ -8,7 +8,6 @@ use crate::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, W
 use crate::format::metadata::ALL_UPDATES;
 
 /// The variables of an expression.
-#[doc(hidden)]
 pub const CHANGE: ObjectMembers = &[
     ("operation", OPERATION),
     ("kind", Word(&["table", "view"])),
