@@ -39,8 +39,9 @@ def contents(version: str) -> dict[str, str]:
     """Returns the text of each file by its name in the wheel."""
     package = ROOT / "python/quorate"
     info = f"quorate-{version}.dist-info"
-    sources = [*package.glob("*.py"), package / "py.typed", ROOT / "host/proto/client.proto"]
-    files = {f"quorate/{path.name}": path.read_text("utf-8") for path in sorted(sources)}
+    files = {"quorate/client.proto": (ROOT / "host/proto/client.proto").read_text("utf-8")}
+    for path in sorted([*package.rglob("*.py"), package / "py.typed"]):
+        files[path.relative_to(package.parent).as_posix()] = path.read_text("utf-8")
     for path in [ROOT / "typescript/package.json", *sorted(ROOT.glob("typescript/src/*"))]:
         files[f"quorate/{path.relative_to(ROOT).as_posix()}"] = path.read_text("utf-8")
     for name in ("METADATA", "WHEEL", "entry_points.txt"):

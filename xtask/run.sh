@@ -16,7 +16,7 @@ if clients=$("$root/xtask/setup.sh" lake-tools); then
     folders+=:$clients/bin
     printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q "$@"\n' "$root/python" \
         "$clients/bin/quorate-compact" >target/bin/quorate-compact
-    printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q -BP -m quorate.diff_command "$@"\n' \
+    printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q -BP -m quorate._diff.command "$@"\n' \
         "$root/python" "$clients/bin/python" >target/bin/quorate-diff
     printf '#!/usr/bin/env bash\nPYTHONPATH=%q${PYTHONPATH:+:$PYTHONPATH} exec %q -B "$@"\n' \
         "$root/python" "$clients/bin/python" >target/bin/python

@@ -51,6 +51,9 @@ mkdir -p "$scripts"
 "${emulator[@]}" "$work/stripped" precompile --small "$scripts/quorate"
 install -D -m 644 -t "$work/files/quorate" python/quorate/*.py python/quorate/py.typed \
     host/proto/client.proto
+for package in _compact _diff; do
+    install -D -m 644 -t "$work/files/quorate/$package" "python/quorate/$package"/*.py
+done
 install -D -m 644 -t "$work/files/quorate/typescript" typescript/package.json
 install -D -m 644 -t "$work/files/quorate/typescript/src" typescript/src/*
 install -D -m 644 -t "$info" python/dist-info/*

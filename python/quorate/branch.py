@@ -199,7 +199,7 @@ class Branch(Warehouse):
         database: str | None = None,
     ) -> Diff:
         require("pyiceberg", "pyarrow", "duckdb")
-        from quorate.diff_tables import compare
+        from quorate._diff.tables import compare
 
         first = self._row()
         frontend, clients = self._frontend, self._clients

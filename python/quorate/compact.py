@@ -9,7 +9,7 @@ import sys
 import traceback
 from importlib import metadata
 
-from quorate.compact_pipe import LostRace, Pipe, Refused
+from quorate._compact.pipe import LostRace, Pipe, Refused
 
 # The compaction extends private classes of both packages, so no other version may touch a table.
 VERSIONS = {"iceberg-zamboni": "0.7.0", "pyiceberg": "0.12.0"}
@@ -47,7 +47,7 @@ def serve(pipe: Pipe) -> dict[str, object]:
     """Runs the compaction, and returns the request that ends the task."""
     ending = "failed"
     try:
-        from quorate.compact_table import compact
+        from quorate._compact.table import compact
 
         return {"done": compact(pipe)}
     except LostRace:

@@ -151,7 +151,7 @@ class Connection(Warehouse):
         `database` limits the diff to one database, with the databases within it.
         """
         require("pyiceberg", "pyarrow", "duckdb")
-        from quorate.diff_tables import compare
+        from quorate._diff.tables import compare
 
         after = self if until is None else self.at(until)
         return compare(self.at(since), after, keys or {}, limits or DiffLimits(), database=database)

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, field, fields
 from datetime import date, time
 from typing import Any, Literal
 
-from quorate import diff_text
+from quorate._diff import text as diff_text
 
 #: The column or columns that identify a row, by table: {"shop.orders": "order_id"}.
 Keys = Mapping[str, str | Sequence[str]]

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from quorate import diff_text
+from quorate._diff import text as diff_text
 
 
 class Rows(list[dict[str, Any]]):

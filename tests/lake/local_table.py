@@ -17,9 +17,9 @@ from pyiceberg.table.sorting import SortOrder
 from pyiceberg.transforms import parse_transform
 from pyiceberg.typedef import Record
 from pyiceberg.types import NestedField
-from quorate.compact_pipe import Refused
-from quorate.compact_snapshot import DeleteManifestWriter
-from quorate.compact_table import compact
+from quorate._compact.pipe import Refused
+from quorate._compact.snapshot import DeleteManifestWriter
+from quorate._compact.table import compact
 
 
 def columns(**kinds):

@@ -9,8 +9,8 @@ from clients import URIS, Case, duck, rows
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.typedef import Record
 from pyiceberg.types import DoubleType, LongType
-from quorate.compact_pipe import LostRace, Refused
-from quorate.compact_table import compact
+from quorate._compact.pipe import LostRace, Refused
+from quorate._compact.table import compact
 from tools import SqlError, becomes_true, sql
 
 
@@ -172,7 +172,7 @@ class Kinds(Tables):
         self.load().manage_snapshots().create_branch(
             self.load().metadata.current_snapshot_id, "side"
         ).commit()
-        with mock.patch("quorate.compact_table.COMMITS_MAX", 1):
+        with mock.patch("quorate._compact.table.COMMITS_MAX", 1):
             self.compact(writer=lambda: self.load().append(rows(5)))
             self.assertEqual((self.ids("t"), self.totals()), ([2, 3, 4, 5], [2, 4, 0, 0]))
             self.compact(writer=lambda: self.load().append(rows(6), branch="side"))
@@ -189,7 +189,7 @@ class Kinds(Tables):
     def test_a_manifest_keeps_the_deletes_of_files_that_stay(self):
         self.create("t", *range(1000)).append(rows(-1, -2))
         self.duck.sql("DELETE FROM t WHERE id IN (-1, 7)")
-        with mock.patch("quorate.compact_table.GROUP_BYTES_MAX", 2000):
+        with mock.patch("quorate._compact.table.GROUP_BYTES_MAX", 2000):
             self.assert_keeps_rows("compacted 1 file into 1")
         self.assertEqual((len(self.ids("t")), self.totals()), (1000, [2, 1001, 1, 1]))
 

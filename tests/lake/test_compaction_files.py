@@ -9,7 +9,7 @@ import pyarrow as pa
 import pyarrow.parquet as parquet
 from local_table import LocalCase, columns
 from pyiceberg import types
-from quorate.compact_read import batches_of
+from quorate._compact.read import batches_of
 
 LONG = types.LongType()
 DOUBLE = types.DoubleType()
@@ -43,7 +43,7 @@ class Files(LocalCase):
     def test_the_proof_notices_bounds_that_hide_a_nan(self):
         table = self.table(columns(items=types.ListType(3, LONG, False), x=DOUBLE))
         table.add({"items": [[1], []], "x": [5.0, nan]})
-        with mock.patch("quorate._compact_parquet.Leaf.has_nan", return_value=False):
+        with mock.patch("quorate._compact.parquet.Leaf.has_nan", return_value=False):
             self.assert_declines(table, "column x .* hide a NaN")
 
     def test_each_column_gets_its_own_filter_statistics_and_encoding(self):

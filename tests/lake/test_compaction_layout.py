@@ -10,7 +10,7 @@ from local_table import LocalCase, columns, spec
 from pyiceberg import types
 from pyiceberg.table.sorting import NullOrder, SortDirection, SortField
 from pyiceberg.transforms import parse_transform
-from quorate import compact_write
+from quorate._compact import write as compact_write
 
 LONG, DOUBLE, TEXT = types.LongType(), types.DoubleType(), types.StringType()
 
@@ -124,7 +124,7 @@ class Order(LocalCase):
 
         with (
             mock.patch.multiple(compact_write, arranged=measured, ROWS_BYTES_MAX=portion_bytes),
-            mock.patch("quorate.compact_read.BATCH_ROWS", 1024),
+            mock.patch("quorate._compact.read.BATCH_ROWS", 1024),
         ):
             self.assertEqual(table.compact(rewrite_all=True), "compacted 1 file into 4")
         self.assertLess(max(beside), portion_bytes)

@@ -13,7 +13,7 @@ from pyiceberg import types
 from pyiceberg.table.sorting import SortField
 from pyiceberg.transforms import parse_transform
 from pyiceberg.typedef import Record
-from quorate import compact_write
+from quorate._compact import write as compact_write
 
 LONG = types.LongType()
 
@@ -66,7 +66,7 @@ class Proof(LocalCase):
     def test_a_delete_file_that_the_writer_overlooks_is_declined(self):
         table = self.table(columns(n=LONG))
         table.delete((table.add({"n": [1, 2]}), 0))
-        with mock.patch("quorate.compact_table.named_files", return_value=set()):
+        with mock.patch("quorate._compact.table.named_files", return_value=set()):
             self.assert_declines(table, "column file_path ")
 
     def test_a_wrong_count_or_bound_is_declined(self):
@@ -104,9 +104,9 @@ class Proof(LocalCase):
                 self.assert_notices(table, "arranged", turned, "column n .*sort order")
 
     def test_the_proof_loads_none_of_the_writers_code(self):
-        code = "import sys, quorate.compact_proof; print(*sys.modules)"
+        code = "import sys, quorate._compact.proof; print(*sys.modules)"
         loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
-        own = {name for name in loaded if name.startswith("quorate.compact_")}
-        shared = {name for name in own if not name.startswith("quorate.compact_proof")}
-        self.assertEqual(shared, {"quorate.compact_pipe", "quorate.compact_scratch"})
+        own = {name for name in loaded if name.startswith("quorate._compact.")}
+        shared = {name for name in own if not name.startswith("quorate._compact.proof")}
+        self.assertEqual(shared, {"quorate._compact.pipe", "quorate._compact.scratch"})
         self.assertNotIn("pyiceberg.io.pyarrow", loaded)

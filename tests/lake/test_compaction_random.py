@@ -17,7 +17,7 @@ from pyiceberg import types
 from pyiceberg.conversions import from_bytes
 from pyiceberg.table.sorting import NullOrder, SortDirection
 from pyiceberg.transforms import parse_transform
-from quorate.compact_survey import PARTITION_TYPES
+from quorate._compact.survey import PARTITION_TYPES
 from random_files import WRITERS, by_arrow, by_polars, forms, like_hive
 
 FIRST, LAST = map(int, os.environ.get("COMPACTION_SEEDS", "0-7").split("-"))
@@ -116,7 +116,7 @@ class Tables(LocalCase):
                 if at not in gone
             ]
         self.partition(table, chosen, random)
-        with mock.patch("quorate.compact_write.ROWS_BYTES_MAX", random.choice([30_000, 1 << 20])):
+        with mock.patch("quorate._compact.write.ROWS_BYTES_MAX", random.choice([30_000, 1 << 20])):
             table.compact()
         found = []
         for file in table.files():

@@ -85,7 +85,7 @@ class Values(LocalCase):
         table = self.table(columns(p=INT, n=LONG), spec((1, "identity")))
         for p, n in enumerate((1, 2**63)):
             table.add({"n": pa.array([n], pa.uint64())}, [p])
-        with mock.patch("quorate.compact_table.COMMIT_SECONDS", -1):
+        with mock.patch("quorate._compact.table.COMMIT_SECONDS", -1):
             with self.assertRaisesRegex(Exception, "column n .*compacted 1 file into 1 before"):
                 table.compact(rewrite_all=True)
         new = {file.file_path for file in table.files() if file.partition[0] == 0}
@@ -193,7 +193,7 @@ class Deletes(LocalCase):
         deletes.append(table.delete(*((file, at) for file in files for at in (1, 2, 3, -1))))
         # Each file is a group and a commit of its own.
         limits = {"GROUP_BYTES_MAX": 1, "COMMIT_SECONDS": -1}
-        with mock.patch.multiple("quorate.compact_table", **limits):
+        with mock.patch.multiple("quorate._compact.table", **limits):
             table.compact(rewrite_all=True)
         self.assertLessEqual(max(table.reads[one] for one in deletes), 2)
         self.assertEqual([table.reads[one] for one in files], [1] * 6)

@@ -7,7 +7,7 @@ from branched import DEV, FOLDING, Case
 from clients import COLUMNS, URIS, duck, rows
 from pyiceberg.table.update.snapshot import _FastAppendFiles
 from pyiceberg.types import StringType
-from quorate.compact_table import compact
+from quorate._compact.table import compact
 from test_compaction import Played
 from test_moments import clean_next_week
 from tools import SqlError, sql

@@ -15,8 +15,8 @@ import importlib, os, pkgutil, signal, sys
 import quorate
 
 def import_all():
-    for module in pkgutil.iter_modules(quorate.__path__):
-        importlib.import_module(f"quorate.{module.name}")
+    for module in pkgutil.walk_packages(quorate.__path__, "quorate."):
+        importlib.import_module(module.name)
 
 import_all()
 for name in [name for name in sys.modules if name.partition(".")[0] == "quorate"]:

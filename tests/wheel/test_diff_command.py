@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 import quorate
 from commands import SCRIPT, VERB, run
-from quorate import diff_command, program
+from quorate import program
+from quorate._diff import command as diff_command
 from waiting import SECONDS_MAX
 
 PRICES = [
@@ -150,7 +151,7 @@ def test_a_closed_output_changes_no_exit_code(shop):
 
 def test_the_script_names_the_extra_that_it_lacks(shop, tmp_path):
     (tmp_path / "quorate").symlink_to(Path(quorate.__file__).parent)
-    alone = [sys.executable, "-S", "-m", "quorate.diff_command", f"--console={shop.console}"]
+    alone = [sys.executable, "-S", "-m", "quorate._diff.command", f"--console={shop.console}"]
     code, _, errors = run(alone, "monday", PYTHONPATH=str(tmp_path))
     assert code == 2 and "pip install 'FILE.whl[clients]'" in errors
 

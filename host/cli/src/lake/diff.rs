@@ -1,7 +1,7 @@
 //! `quorate diff`: the changes on a branch, or between two points in time.
 //!
 //! This program links no query engine. It reads the login, finds the console's address, and then
-//! replaces itself with the wheel's script `quorate-diff`, which `python/quorate/diff_command.py`
+//! replaces itself with the wheel's script `quorate-diff`, which `python/quorate/_diff/command.py`
 //! implements. So the output, the signals and the exit code are those of the script.
 
 use std::ffi::OsString;

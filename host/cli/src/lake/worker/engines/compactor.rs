@@ -2,7 +2,7 @@
 //!
 //! The script gets no key and no login. It asks the worker for each file and each commit, and
 //! cannot ask to delete or overwrite a file. Requests and answers are frames: a length in four
-//! bytes, big-endian, and the content. `python/quorate/compact_pipe.py` is the other end.
+//! bytes, big-endian, and the content. `python/quorate/_compact/pipe.py` is the other end.
 
 use std::env;
 use std::ffi::OsString;

@@ -1,0 +1,1 @@
+"""The steps of the script `quorate-compact`, which `quorate.compact` starts."""
