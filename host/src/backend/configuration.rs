@@ -13,7 +13,7 @@ use super::{Services, backups};
 use crate::config::{Config, DynamicConfig, Foreign, KEYS, Scope, SetError};
 use crate::session::{Answer, SAVE, StatementContext};
 use crate::state_machine::{MODULE_FUEL, MODULE_QUOTA, MachineView};
-use crate::types::{HostCommand, Level};
+use crate::types::{Feature, HostCommand};
 
 /// Maximum number of keys in one statement.
 const KEYS_MAX: usize = 64;
@@ -134,8 +134,8 @@ fn backup_location(settings: &[(String, String)]) -> Option<&str> {
 
 /// Refuses the setting below its level, and warns of each name for which it has no effect yet.
 fn check_module_fuel(view: &MachineView, value: &str) -> Result<Vec<Warning>, Failure> {
-    let level = Level::NINTH;
-    if view.level() < level {
+    if !view.level().has(Feature::ModuleFuel) {
+        let level = Feature::ModuleFuel.level();
         let advice = "run `quorate upgrade` first";
         return Err(failed(format!("{MODULE_FUEL} needs cluster version {level}; {advice}")));
     }

@@ -36,7 +36,7 @@ use crate::raft::ProposeError;
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Step};
 use crate::state_machine::Active;
-use crate::types::{AnyAction, Caller, Lsn, Outcome, Rejection, Room};
+use crate::types::{Action, Caller, Lsn, Outcome, Rejection, Room};
 
 /// Maximum time by which an epilogue delays the answer to its request.
 const EPILOGUE_TIME: Duration = Duration::from_secs(3);
@@ -75,7 +75,7 @@ fn undeclared_room(request: &Request) -> Room {
 fn proposal(
     cluster: &Cluster,
     (context, request): (&StatementContext, &Request),
-    (action, room): (AnyAction, Room),
+    (action, room): (Action, Room),
     deadline: Instant,
 ) -> impl Future<Output = Proposed> + use<> {
     let (cluster, caller) = (cluster.clone(), context.caller.clone());
@@ -83,7 +83,7 @@ fn proposal(
     async move {
         let node = cluster.node();
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
-        node.proposer().propose_any(&caller, action, room, deadline, give_up).await
+        node.proposer().propose_or_give_up(&caller, action, room, deadline, give_up).await
     }
 }
 

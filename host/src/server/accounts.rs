@@ -15,7 +15,7 @@ use crate::access::{ACCOUNTS_AGE_MAX, AccountSource};
 use crate::backend::open_access;
 use crate::cluster::Cluster;
 use crate::state_machine::{Accounts, MachineView};
-use crate::types::{AccountCommand, Caller, ExternalCommand, HostCommand, Level};
+use crate::types::{AccountCommand, Caller, ExternalCommand, Feature, HostCommand, Level};
 
 /// Maximum time of a refresh. Without a leader, the state as it is decides.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,7 +89,7 @@ impl AccountSource for AppliedAccounts {
 /// and 2. A frontend that knows no module yet cannot tell, and keeps the limit.
 fn predates_limit(view: &MachineView) -> bool {
     let first = view.first_module().and_then(|digest| view.description(digest));
-    view.active().is_some() && view.level() < Level::THIRD
+    view.active().is_some() && !view.level().has(Feature::LoginsNeedMajority)
         || first
             .is_some_and(|first| first.name == crate::contract::SHIPPED_MODULE && first.schema <= 2)
 }

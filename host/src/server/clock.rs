@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, Environment, Health};
 use crate::faults::{Repair, lacks};
 use crate::raft::{AgreedClock, NodeOptions, Verdict};
 use crate::types::timekeeping::{ClockCommand, GAP_US_MAX, Pause, STEP_US_MAX};
-use crate::types::{BatchHeader, Caller, Lsn, NodeId, format_time};
+use crate::types::{BatchHeader, Caller, Feature, Lsn, NodeId, format_time};
 
 /// Pause between two comparisons of the clocks.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -141,7 +141,7 @@ impl<'a> Keeper<'a> {
         let leap = before_leap(clock.checked_us(), state_us, time_us);
         // A machine that has slept counts as one that was off.
         if let Some(age_us) = leap.filter(|last_us| !has_woken || time_us - last_us > GAP_US_MAX) {
-            if ClockCommand::check_level(level).is_ok() {
+            if level.has(Feature::Timekeeping) {
                 self.propose(ClockCommand::Pause { age_us, is_leap: true }).await?;
             }
             let [from, to] = [age_us, time_us].map(|us| format_time(us.cast_signed()));
@@ -164,7 +164,9 @@ impl<'a> Keeper<'a> {
     /// Returns the command that begins a pause, counts it down, or wakes jobs after it.
     fn next_command(&mut self) -> Option<ClockCommand> {
         let (view, lead) = (self.cluster.machine().view(), self.cluster.time_ahead());
-        ClockCommand::check_level(view.level()).ok()?;
+        if !view.level().has(Feature::Timekeeping) {
+            return None;
+        }
         let timekeeping = view.timekeeping();
         if timekeeping.pause.is_none() && lead > Some(Duration::from_micros(STEP_US_MAX)) {
             return Some(ClockCommand::Pause { age_us: self.cluster.now_us(), is_leap: false });

@@ -139,6 +139,7 @@ impl Model {
                 }
                 Expected::Unknown
             }
+            Action::Clock(_) | Action::Keyed(_) | Action::Batch(_) => Expected::Unknown,
         };
         self.ran.insert(command.request, expected.clone());
         Ok(expected)

@@ -7,7 +7,6 @@
 pub mod abort;
 mod account;
 mod address;
-mod any_command;
 mod backoff;
 mod call_batch;
 mod caller;
@@ -18,6 +17,7 @@ mod entry;
 mod event_position;
 mod external;
 mod frontend;
+mod idempotency;
 mod ids;
 mod job;
 mod latency;
@@ -41,7 +41,6 @@ pub use account::{
     AccountCommand, AccountName, Granted, GranteeName, Role, RoleNames, Token, User, Verifier,
 };
 pub use address::{Address, AddressError};
-pub use any_command::{AnyAction, AnyCommand, IdempotencyKey, KeyedCommand};
 pub use backoff::Backoff;
 pub use call_batch::{BatchCommand, BatchResults, BatchedCall, CallBatch};
 pub use caller::Caller;
@@ -57,12 +56,13 @@ pub use external::{
     ExternalCommand, ExternalUser, Group, Integration, Properties, PublicKey, Published,
 };
 pub use frontend::{Frontend, FrontendKind, Ports};
+pub use idempotency::{IdempotencyKey, KeyedCommand};
 pub use ids::{
     ClusterId, ConnectionId, Generation, Lsn, ModuleDigest, NodeId, RequestId, StateDigest,
 };
 pub use job::JobId;
 pub use latency::{LATENCY_BOUNDS_US, Latency, LatencyCounts};
-pub use level::{Level, Level as Epoch, Levels, Levels as Epochs};
+pub use level::{Feature, Level, Levels};
 pub use log_position::{LogPosition, LogPositionError};
 pub use membership_change::{FRONTENDS_PER_CHANGE_MAX, MembershipChange, MoveSource};
 pub use module_command::{

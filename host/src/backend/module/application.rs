@@ -13,7 +13,7 @@ use super::stages::PendingCommand;
 use crate::backend::choice::chosen;
 use crate::session::{Answer, Request, StatementContext};
 use crate::state_machine::{AnsweredCommand, KeptAnswer, MachineView, UsedKey};
-use crate::types::{EventPosition, IdempotencyKey, Level, Lsn, Outcome};
+use crate::types::{EventPosition, Feature, IdempotencyKey, Lsn, Outcome};
 
 const HEADER: &str = "idempotency-key";
 const FLOOR_HEADER: &str = "idempotency-floor";
@@ -48,9 +48,10 @@ fn with_floor(
 ) -> Result<IdempotencyKey, Failure> {
     let Some(text) = request.header(FLOOR_HEADER) else { return Ok(key) };
     match (text.parse::<u64>(), key.client_and_number()) {
-        (Ok(floor), Some((_, number))) if floor <= number => {
-            Ok(IdempotencyKey { floor: (view.level() >= Level::NINTH).then_some(floor), ..key })
-        }
+        (Ok(floor), Some((_, number))) if floor <= number => Ok(IdempotencyKey {
+            floor: view.level().has(Feature::KeyFloors).then_some(floor),
+            ..key
+        }),
         _ => {
             let message = "with an Idempotency-Floor, the Idempotency-Key must end in a dot and a \
                            number that is at least the floor, as in f81d4fae.17 with the floor 15";
@@ -67,7 +68,9 @@ fn without_quotes(
     key: IdempotencyKey,
 ) -> Result<IdempotencyKey, Failure> {
     let inner = key.text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-    let Some(inner) = inner.filter(|_| view.level() >= Level::EIGHTH) else { return Ok(key) };
+    let Some(inner) = inner.filter(|_| view.level().has(Feature::UnquotedKeys)) else {
+        return Ok(key);
+    };
     let active = chosen(view, &context.caller, context.module.as_deref())?;
     let kept = view.used_key(active.name(), context.caller.id, &key);
     if kept.map_err(|error| Failure::of(errors::OUTCOME_UNKNOWN, error.to_string()))?.is_some() {

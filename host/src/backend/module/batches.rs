@@ -22,7 +22,7 @@ use super::failures::rejected;
 use crate::backend::choice::chosen;
 use crate::session::{BATCH_CALLS_MAX, BATCH_PATH, Request, StatementContext, shortened};
 use crate::types::{
-    BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Level, Lsn, Outcome, Rejection,
+    BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Feature, Lsn, Outcome, Rejection,
 };
 
 /// Maximum number of characters of an unknown name in an error.
@@ -172,8 +172,8 @@ impl Services {
         let (Request::Http(packed), Some(api)) = (request, active.module.api()) else {
             return Err(rejected(request, Rejection::ModuleChanged));
         };
-        if view.level() < Level::NINTH {
-            let level = Level::NINTH;
+        if !view.level().has(Feature::Batches) {
+            let level = Feature::Batches.level();
             let message = format!("batches need cluster version {level}; run `quorate upgrade`");
             return Err(Failure::of(errors::UNSUPPORTED, message));
         }

@@ -17,7 +17,7 @@ use crate::contract::PrefixedCall;
 use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
-use crate::types::{Caller, Cancel, Level, ModuleDigest, Room};
+use crate::types::{Caller, Cancel, Feature, ModuleDigest, Room};
 use crate::wasm::{
     Asked, ClientSession, Document, Evaluation, EvaluationNotes, Given, ReadError, Then,
 };
@@ -365,7 +365,7 @@ impl Services {
             let view: MachineView = view.unwrap_or_else(|| machine.view());
             let active = chosen(&view, &caller, module.as_deref())?;
             // A module that knows of resets dates its documents by the real time.
-            let is_dated = is_ahead && active.module.needs().level >= Level::SEVENTH;
+            let is_dated = is_ahead && active.module.needs().level.has(Feature::Timekeeping);
             let time_us = if is_dated { now_us } else { view.time_us().max(now_us) };
             let call = || {
                 let mut call = view.read_call_of(active, caller.clone(), deadline, &cancel);

@@ -33,8 +33,8 @@ use crate::session::trace::TimedStage;
 use crate::session::{Answer, FollowUp, Request, StatementContext};
 use crate::state_machine::MachineView;
 use crate::types::{
-    Action, AnyAction, BatchCommand, CallBatch, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest,
-    Rejection, Room,
+    Action, BatchCommand, CallBatch, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection,
+    Room,
 };
 
 /// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
@@ -125,14 +125,12 @@ pub(super) struct PendingCommand {
 
 impl PendingCommand {
     /// Returns the operation for the log.
-    pub fn action(&self) -> AnyAction {
+    pub fn action(&self) -> Action {
         let (digest, payload, may_repeat) = (self.digest, self.payload.clone(), self.may_repeat);
         match (self.key.clone(), self.batch.clone()) {
-            (key, Some(batch)) => AnyAction::Batch(BatchCommand { key, digest, batch }),
-            (Some(key), None) => {
-                AnyAction::Keyed(KeyedCommand { key, may_repeat, digest, payload })
-            }
-            (None, None) => AnyAction::Plain(Action::Module { digest, payload }),
+            (key, Some(batch)) => Action::Batch(BatchCommand { key, digest, batch }),
+            (Some(key), None) => Action::Keyed(KeyedCommand { key, may_repeat, digest, payload }),
+            (None, None) => Action::Module { digest, payload },
         }
     }
 

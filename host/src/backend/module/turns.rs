@@ -21,7 +21,7 @@ use super::{Ended, Proposed, Services};
 use crate::backend::choice::beside;
 use crate::raft::{ProposeError, Turn};
 use crate::session::{Answer, Request, StatementContext};
-use crate::types::{Action, AnyAction, Lsn};
+use crate::types::{Action, Lsn};
 use crate::wasm::Given;
 
 /// Maximum number of commands of one request that are dropped because a companion has left. Then
@@ -172,7 +172,7 @@ impl Services {
             served.iter().filter_map(|index| turn.offered.get(*index)).cloned().collect();
         let deadline =
             companions.iter().map(|waiter| waiter.deadline).fold(context.deadline, Ord::max);
-        let action = AnyAction::Plain(Action::Module { digest: *digest, payload: payload.clone() });
+        let action = Action::Module { digest: *digest, payload: payload.clone() };
         let proposal =
             super::proposal(&self.cluster, (context, request), (action, *room), deadline);
         let proposal = proposal.boxed().shared();

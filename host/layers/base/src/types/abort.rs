@@ -110,7 +110,7 @@ mod tests {
     use quorate_wire::DecodeError;
 
     use super::*;
-    use crate::types::{AnyCommand, BatchHeader, LeaderId, LogId, NodeId};
+    use crate::types::{BatchHeader, Command, LeaderId, LogId, NodeId};
 
     fn abort(index: u32, earlier_aborts: u32) -> Abort {
         let command = CommandPosition { lsn: Lsn(7), index };
@@ -128,7 +128,7 @@ mod tests {
     fn the_bytes_of_an_abort_are_fixed_and_are_no_command() {
         let packed = abort(2, 1).pack();
         assert_eq!(packed, [&[ABORT_TAG, 7, 2, 1], &Caller::root().pack()[..], &[0]].concat());
-        assert_eq!(AnyCommand::unpack(&packed), Err(DecodeError::Unknown(ABORT_TAG)));
+        assert_eq!(Command::unpack(&packed), Err(DecodeError::Unknown(ABORT_TAG)));
     }
 
     #[test]

@@ -6,8 +6,7 @@
 use bytes::Bytes;
 use quorate_wire::{Body, BodyPart, Codec, Failure, HttpAnswer, Reply, codec};
 
-use super::any_command::IdempotencyKey;
-use super::command::Action;
+use super::idempotency::IdempotencyKey;
 use super::ids::ModuleDigest;
 use super::outcome::Outcome;
 
@@ -51,13 +50,6 @@ pub enum BatchResults {
 }
 codec!(enum BatchResults { 0 = Each(outcomes), 1 = Undone { position, outcome } });
 
-impl BatchCommand {
-    /// Returns the batch as one command of its module, for those who only observe commands.
-    pub fn action(&self) -> Action {
-        Action::Module { digest: self.digest, payload: self.batch.pack().into() }
-    }
-}
-
 impl BatchResults {
     /// Returns the outcome of the whole batch. Its reply is an HTTP answer, as that of any call of
     /// a service, but the frontend of the client still has to turn the body into JSON.
@@ -92,7 +84,7 @@ impl BatchResults {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{AnyAction, Rejection};
+    use crate::types::{Action, Rejection};
 
     /// A log can be read only as long as these bytes stay the same.
     #[test]
@@ -101,11 +93,11 @@ mod tests {
         let calls = vec![BatchedCall::Command(Bytes::from_static(b"p")), refused];
         let key = Some(IdempotencyKey { text: "k".into(), request: [5; 32], floor: Some(8) });
         let (digest, batch) = (ModuleDigest([7; 32]), CallBatch { is_atomic: true, calls });
-        let action = AnyAction::Batch(BatchCommand { key, digest, batch });
+        let action = Action::Batch(BatchCommand { key, digest, batch });
         let calls = b"\x01\x02\x00\x01p\x01\x07\x01s\x01m";
         let bytes = [&b"\x05\x01\x01k"[..], &[5; 32], &[1, 8], &[7; 32], calls].concat();
         assert_eq!(action.pack(), bytes);
-        assert_eq!(AnyAction::unpack(&bytes), Ok(action));
+        assert_eq!(Action::unpack(&bytes), Ok(action));
 
         let outcome = Outcome::Applied(Bytes::from_static(b"r"));
         assert_eq!(BatchResults::Each(vec![outcome]).pack(), b"\x00\x01\x00\x01r");

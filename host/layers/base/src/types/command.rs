@@ -1,16 +1,19 @@
 //! Commands, as they are proposed and logged, with their request id and caller.
 
 use bytes::Bytes;
-use quorate_wire::{Failure, codec, errors, versioned};
+use quorate_wire::{Codec, DecodeError, Failure, Reader, Writer, codec, versioned};
 
 use super::account::AccountCommand;
+use super::call_batch::BatchCommand;
 use super::caller::Caller;
 use super::frontend::{Frontend, Ports};
+use super::idempotency::{IdempotencyKey, KeyedCommand};
 use super::ids::{ClusterId, Generation, Lsn, ModuleDigest, NodeId, RequestId};
 use super::job::JobId;
-use super::level::{Level, Levels};
+use super::level::{Feature, Level, Levels};
 use super::membership_change::MembershipChange;
 use super::module_command::{ModuleCommand, PlaceCommand};
+use super::timekeeping::ClockCommand;
 
 /// An instruction to change the replicated state, as a log entry holds it. A client's statement or
 /// a background task of the leader causes it.
@@ -41,15 +44,88 @@ pub enum Action {
     },
     /// An operation of the host.
     Host(HostCommand),
+    /// An operation of the host on the time of the state.
+    Clock(ClockCommand),
+    /// An operation of a module, with an idempotency key.
+    Keyed(KeyedCommand),
+    /// Many calls of a module.
+    Batch(BatchCommand),
 }
-codec!(enum Action { 0 = Module { digest, payload }, 1 = Host(command) });
+
+/// The first byte of each kind of [`Action`].
+mod tag {
+    pub const MODULE: u8 = 0;
+    pub const HOST: u8 = 1;
+    pub const CLOCK: u8 = 2;
+    pub const KEYED: u8 = 3;
+    pub const KEYED_WITH_FLOOR: u8 = 4;
+    pub const BATCH: u8 = 5;
+}
+
+/// Written by hand, because a keyed command has two tags: level 7 knows no floor.
+impl Codec for Action {
+    fn encode(&self, out: &mut Writer) {
+        match self {
+            Self::Module { digest, payload } => {
+                out.byte(tag::MODULE);
+                digest.encode(out);
+                payload.encode(out);
+            }
+            Self::Host(command) => {
+                out.byte(tag::HOST);
+                command.encode(out);
+            }
+            Self::Clock(command) => {
+                out.byte(tag::CLOCK);
+                command.encode(out);
+            }
+            Self::Keyed(KeyedCommand { key, may_repeat, digest, payload }) => {
+                match key.floor {
+                    Some(floor) => (tag::KEYED_WITH_FLOOR, floor).encode(out),
+                    None => out.byte(tag::KEYED),
+                }
+                key.text.encode(out);
+                key.request.encode(out);
+                may_repeat.encode(out);
+                digest.encode(out);
+                payload.encode(out);
+            }
+            Self::Batch(command) => {
+                out.byte(tag::BATCH);
+                command.encode(out);
+            }
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(match input.byte()? {
+            tag::MODULE => {
+                Self::Module { digest: Codec::decode(input)?, payload: Codec::decode(input)? }
+            }
+            tag::HOST => Self::Host(Codec::decode(input)?),
+            tag::CLOCK => Self::Clock(Codec::decode(input)?),
+            found @ (tag::KEYED | tag::KEYED_WITH_FLOOR) => {
+                let has_floor = found == tag::KEYED_WITH_FLOOR;
+                let floor = if has_floor { Some(u64::decode(input)?) } else { None };
+                let (text, request) = Codec::decode(input)?;
+                let (may_repeat, digest, payload) = Codec::decode(input)?;
+                let key = IdempotencyKey { text, request, floor };
+                Self::Keyed(KeyedCommand { key, may_repeat, digest, payload })
+            }
+            tag::BATCH => Self::Batch(Codec::decode(input)?),
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        })
+    }
+}
 
 impl Action {
     /// Returns the module that runs the operation, or `None` for the host.
     pub fn module(&self) -> Option<ModuleDigest> {
         match self {
-            Self::Module { digest, .. } => Some(*digest),
-            Self::Host(_) => None,
+            Self::Module { digest, .. }
+            | Self::Keyed(KeyedCommand { digest, .. })
+            | Self::Batch(BatchCommand { digest, .. }) => Some(*digest),
+            Self::Host(_) | Self::Clock(_) => None,
         }
     }
 
@@ -200,26 +276,17 @@ impl HostCommand {
     /// # Errors
     /// Names the level that the command needs.
     pub fn check_level(&self, in_force: Level) -> Result<(), Failure> {
-        let needed = match self {
-            Self::MarkShipped { .. } => Level::SECOND,
+        in_force.require(match self {
+            Self::MarkShipped { .. } => Feature::ShippedMarks,
             Self::Beside { .. }
             | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
-            | Self::Account(AccountCommand::GrantModule { .. }) => Level::FOURTH,
+            | Self::Account(AccountCommand::GrantModule { .. }) => Feature::ModulesBeside,
+            Self::Account(AccountCommand::External(_)) => Feature::IdentityProviders,
             Self::Account(
-                AccountCommand::External(_)
-                | AccountCommand::CreateLimitedUser { .. }
-                | AccountCommand::LimitConnections { .. },
-            ) => Level::FIFTH,
-            _ => Level::FIRST,
-        };
-        if needed <= in_force {
-            return Ok(());
-        }
-        let message = format!(
-            "the command needs level {needed}, and the cluster is at level {in_force}; run \
-             `quorate upgrade` first"
-        );
-        Err(Failure::of(errors::OTHER, message))
+                AccountCommand::CreateLimitedUser { .. } | AccountCommand::LimitConnections { .. },
+            ) => Feature::ConnectionLimits,
+            _ => return Ok(()),
+        })
     }
 }
 
@@ -237,8 +304,6 @@ codec!(struct ModuleManifest { digest, size_bytes, description });
 
 #[cfg(test)]
 mod tests {
-    use quorate_wire::{Codec, DecodeError};
-
     use super::*;
     use crate::types::FrontendKind;
 
@@ -283,12 +348,38 @@ mod tests {
 
     /// A log can be read only as long as these bytes stay the same.
     #[test]
+    fn the_bytes_of_the_commands_for_the_clock_are_fixed() {
+        for (command, bytes) in [
+            (ClockCommand::Pause { age_us: 5, is_leap: true }, &[2, 0, 5, 1][..]),
+            (ClockCommand::CountDown { since: Lsn(9), left_us: 7 }, &[2, 1, 9, 7]),
+            (ClockCommand::Confirm, &[2, 2]),
+            (ClockCommand::Reset, &[2, 3]),
+            (ClockCommand::ReviewJobs, &[2, 4]),
+        ] {
+            assert_eq!(Action::Clock(command).pack(), bytes);
+            assert_eq!(Action::unpack(bytes), Ok(Action::Clock(command)));
+        }
+    }
+
+    /// A log can be read only as long as these bytes stay the same.
+    #[test]
     fn the_bytes_of_a_host_command_are_fixed() {
         let packed = host_commands().map(|command| command.pack());
         assert_eq!(packed.each_ref().map(|bytes| bytes[0]), std::array::from_fn(|tag| tag as u8));
         assert_eq!(packed[6], b"\x06\x02\x01k\x01v\x01l\x00");
         let install = [b"\x08".as_slice(), &[7; 32], b"\x09\x01d\x01\x01s"].concat();
         assert_eq!(packed[8], install);
+    }
+
+    #[test]
+    fn the_tags_of_a_module_and_of_the_host_are_fixed() {
+        let (digest, payload) = (ModuleDigest([7; 32]), Bytes::from_static(b"p"));
+        assert_eq!(
+            Action::Module { digest, payload }.pack(),
+            [&[0][..], &[7; 32], b"\x01p"].concat()
+        );
+        assert_eq!(Action::Host(HostCommand::Set(Vec::new())).pack(), [1, 6, 0]);
+        assert_eq!(Action::unpack(&[6]), Err(DecodeError::Unknown(6)));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use quorate_wire::codec;
+use quorate_wire::{Failure, codec, errors};
 
 /// A version of the rules by which entries are applied: the commands of the host, its rows, the
 /// state digest, the interfaces of modules and their fuel. All releases that know a level apply its
@@ -37,6 +37,107 @@ impl Level {
     pub const TENTH: Self = Self(10);
     /// The highest level that this program knows.
     pub const NEWEST: Self = Self::TENTH;
+
+    /// Returns whether a feature is in force at this level.
+    pub const fn has(self, feature: Feature) -> bool {
+        self.0 >= feature.level().0
+    }
+
+    /// Refuses a command whose feature is not in force at this level.
+    ///
+    /// # Errors
+    /// Names the level that the command needs.
+    pub fn require(self, feature: Feature) -> Result<(), Failure> {
+        if self.has(feature) {
+            return Ok(());
+        }
+        let message = format!(
+            "the command needs level {}, and the cluster is at level {self}; run `quorate upgrade` \
+             first",
+            feature.level()
+        );
+        Err(Failure::of(errors::OTHER, message))
+    }
+}
+
+/// A command, row or rule that the first level lacks. Interfaces of modules and prices in fuel have
+/// their own tables, in `wasm/interfaces.rs` and `wasm/prices.rs`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Feature {
+    /// State digests cover only the code of a refusal by the host, and not its words.
+    DigestsWithoutWords,
+    /// The state records the release with which a module came.
+    ShippedMarks,
+    /// The level rises only if observers know the new level too.
+    LevelCheckOfObservers,
+    /// By default, a frontend admits no users after it has long been without a majority.
+    LoginsNeedMajority,
+    /// Modules beside the default one.
+    ModulesBeside,
+    /// Modules that judge commits.
+    CommitRules,
+    /// Security integrations, and the users and groups of their providers.
+    IdentityProviders,
+    /// A user may have its own limit of connections.
+    ConnectionLimits,
+    /// More settings, with longer names.
+    MoreSettings,
+    /// A login may act for another user.
+    ActingForUsers,
+    /// The commands and the row that pause deletion and reset the time.
+    Timekeeping,
+    /// The state records the layout of a module's rows, and activations are checked against it.
+    RowLayouts,
+    /// The code of modules counts the depth of its stack.
+    DepthCounter,
+    /// If a large module is installed again, the frontends acknowledge it again.
+    RenewedAcknowledgements,
+    /// The quotes around an idempotency key are no part of it.
+    UnquotedKeys,
+    /// Only the depth counter ends a recursion, and the code may be a strict build.
+    StrictBuild,
+    /// Layouts cover jobs, fingerprints and migrations, and a rollback that loses data asks first.
+    StrictLayouts,
+    /// Rows are converted in steps, before their version becomes active.
+    SteppedConversions,
+    /// A step on an index that runs out of fuel is repeated with fewer rows.
+    ShrinkingIndexSteps,
+    /// The setting `module_fuel` takes effect.
+    ModuleFuel,
+    /// Idempotency keys with a floor.
+    KeyFloors,
+    /// Many calls of a service in one command.
+    Batches,
+    /// A command may be tried again if earlier ones have used up the fuel or room of its entry.
+    FullEntryRefusal,
+}
+
+impl Feature {
+    /// Returns the level that brings the feature. Logs and backups rely on each line.
+    pub const fn level(self) -> Level {
+        match self {
+            Self::DigestsWithoutWords | Self::ShippedMarks | Self::LevelCheckOfObservers => {
+                Level::SECOND
+            }
+            Self::LoginsNeedMajority => Level::THIRD,
+            Self::ModulesBeside | Self::CommitRules => Level::FOURTH,
+            Self::IdentityProviders | Self::ConnectionLimits | Self::MoreSettings => Level::FIFTH,
+            Self::ActingForUsers => Level::SIXTH,
+            Self::Timekeeping => Level::SEVENTH,
+            Self::RowLayouts
+            | Self::DepthCounter
+            | Self::RenewedAcknowledgements
+            | Self::UnquotedKeys => Level::EIGHTH,
+            Self::StrictBuild
+            | Self::StrictLayouts
+            | Self::SteppedConversions
+            | Self::ShrinkingIndexSteps
+            | Self::ModuleFuel
+            | Self::KeyFloors
+            | Self::Batches
+            | Self::FullEntryRefusal => Level::NINTH,
+        }
+    }
 }
 
 impl Default for Level {

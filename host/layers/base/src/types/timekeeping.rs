@@ -5,10 +5,9 @@
 //! design.
 
 use bytes::Bytes;
-use quorate_wire::{Failure, codec, errors, versioned};
+use quorate_wire::{codec, versioned};
 
 use super::ids::Lsn;
-use super::level::Level;
 
 const MINUTE_US: u64 = 60_000_000;
 const HOUR_US: u64 = 60 * MINUTE_US;
@@ -46,20 +45,6 @@ codec!(enum ClockCommand {
     3 = Reset,
     4 = ReviewJobs,
 });
-
-impl ClockCommand {
-    /// Checks that such commands exist at the level in force.
-    pub fn check_level(in_force: Level) -> Result<(), Failure> {
-        if in_force >= Level::SEVENTH {
-            return Ok(());
-        }
-        let message = format!(
-            "the command needs level 7, and the cluster is at level {in_force}; run `quorate \
-             upgrade` first"
-        );
-        Err(Failure::of(errors::OTHER, message))
-    }
-}
 
 /// The row with all that leaps and resets have left.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use quorate_wire::Failure;
 use super::token::{self, Claims, Credential, Sealed};
 use super::{Login, Logins, USER_BYTES_MAX, no_token, without_token};
 use crate::state_machine::Accounts;
-use crate::types::Level;
+use crate::types::Feature;
 
 /// A token that names a user, and is not checked yet.
 #[derive(Clone, Copy)]
@@ -88,7 +88,7 @@ impl Logins {
             self.refuse(format!("Access denied: {account} cannot act for other users {why}"))
         };
         // Frontends of earlier releases would apply commands without the mark of the actor.
-        if self.source.level() < Level::SIXTH {
+        if !self.source.level().has(Feature::ActingForUsers) {
             return Err(refuse("below cluster version 6. Finish the upgrade of the cluster"));
         }
         if actor.external.is_some() {

@@ -6,9 +6,10 @@ use quorate_wire::Failure;
 use tokio::time::Instant;
 
 use super::Cluster;
-use crate::types::Room;
 use crate::types::timekeeping::{AHEAD_US_MIN, ClockCommand, Pause};
-use crate::types::{AnyAction, Caller, FrontendProblem, FrontendProblemKind, Lsn, format_time};
+use crate::types::{
+    Action, Caller, Feature, FrontendProblem, FrontendProblemKind, Lsn, format_time,
+};
 
 impl Cluster {
     /// Returns the real time in microseconds since 1970: that of this machine, unless a majority of
@@ -31,7 +32,7 @@ impl Cluster {
         let time = |us: u64| format_time(us.cast_signed());
         if self.time_ahead().is_some() {
             let upgrade =
-                ClockCommand::check_level(view.level()).map_or("`quorate upgrade` and ", |()| "");
+                if view.level().has(Feature::Timekeeping) { "" } else { "`quorate upgrade` and " };
             return Some(FrontendProblemKind::TimeAhead.of(format!(
                 "the cluster's time is ahead of the clocks: it stands still at {} UTC. Check that \
                  the clocks are right, then run {upgrade}ALTER SYSTEM RESET CLOCK",
@@ -54,10 +55,9 @@ impl Cluster {
         command: ClockCommand,
         deadline: Instant,
     ) -> Result<Lsn, Failure> {
-        ClockCommand::check_level(self.machine().view().level())?;
-        let (action, never) = (AnyAction::Clock(command), std::future::pending());
+        self.machine().view().level().require(Feature::Timekeeping)?;
         let proposed =
-            self.node().proposer().propose_any(caller, action, Room::Takes, deadline, never).await;
+            self.node().proposer().propose(caller, Action::Clock(command), deadline).await;
         let (lsn, outcome) = proposed.map_err(|error| error.failure())?;
         // The outcome is known already, so it is no error if this frontend applies the entry later.
         let _ = self.wait_applied(lsn, deadline).await;

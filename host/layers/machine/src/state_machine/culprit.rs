@@ -6,8 +6,8 @@ use super::registry::SCHEDULED_INDEX;
 use super::{Active, MachineView, keys};
 use crate::types::abort::{Abort, CommandPosition};
 use crate::types::{
-    Action, AnyAction, AnyCommand, Entry, EntryPayload, HostCommand, Lsn, ModuleCommand,
-    ModuleDigest, PlaceCommand, ViewError,
+    Action, Command, Entry, EntryPayload, HostCommand, Lsn, ModuleCommand, ModuleDigest,
+    PlaceCommand, ViewError,
 };
 
 /// The code that a command runs.
@@ -68,12 +68,12 @@ impl MachineView {
 
         let EntryPayload::Normal(batch) = &entry.payload else { return None };
         let (_, commands) = batch.unpack().ok()?;
-        let command = match AnyCommand::unpack(commands.get(index as usize)?).ok()?.action {
-            AnyAction::Plain(Action::Module { digest, .. }) => return Some(("a call of", digest)),
-            AnyAction::Keyed(command) => return Some(("a call of", command.digest)),
-            AnyAction::Batch(command) => return Some(("a batch of calls of", command.digest)),
-            AnyAction::Plain(Action::Host(command)) => command,
-            _ => return None,
+        let command = match Command::unpack(commands.get(index as usize)?).ok()?.action {
+            Action::Module { digest, .. } => return Some(("a call of", digest)),
+            Action::Keyed(command) => return Some(("a call of", command.digest)),
+            Action::Batch(command) => return Some(("a batch of calls of", command.digest)),
+            Action::Host(command) => command,
+            Action::Clock(_) => return None,
         };
 
         let (place, command) = at_place(command)?;

@@ -36,7 +36,7 @@ use super::activation_check::refused;
 use super::place::Place;
 use super::registry::{Installed, Registry};
 use crate::faults::{Repair, lacks};
-use crate::types::{Level, ViewError};
+use crate::types::{Feature, Level, ViewError};
 use crate::wasm::Overlay;
 
 /// The number of changes that a refusal names. The plan has all.
@@ -86,7 +86,7 @@ pub enum Consent {
 impl Consent {
     /// Returns the consent of a rollback.
     pub fn of_rollback(level: Level) -> Self {
-        if level < Level::NINTH || lacks(Repair::LossyRollbackAsks) {
+        if !level.has(Feature::StrictLayouts) || lacks(Repair::LossyRollbackAsks) {
             return Self::Everything;
         }
         Self::Rollback
@@ -177,7 +177,7 @@ impl Registry {
         target: &Installed,
         is_migrated: bool,
     ) -> Result<Review, ViewError> {
-        if self.level < Level::EIGHTH {
+        if !self.level.has(Feature::RowLayouts) {
             return Ok(Review::default());
         }
         let Description { name, .. } = &*target.description;
@@ -190,7 +190,7 @@ impl Registry {
         let own = |place: &&Place| place.active.as_ref().is_some_and(|it| it.name() == name);
         let serving = places.into_iter().find(own);
         let circumstances = Circumstances {
-            is_strict: self.level >= Level::NINTH,
+            is_strict: self.level.has(Feature::StrictLayouts),
             is_migrated,
             is_served: serving.is_some(),
             is_under_way: places[1].paused.is_some()
@@ -207,7 +207,7 @@ impl Review {
     /// which has the schema `schema`.
     pub fn way_back(&self, back: &Installed, schema: u32, level: Level) -> Result<Self, ViewError> {
         let Some(record) = &self.next else { return Ok(Self::default()) };
-        let is_strict = level >= Level::NINTH;
+        let is_strict = level.has(Feature::StrictLayouts);
         let circumstances =
             Circumstances { is_strict, is_served: true, ..Circumstances::default() };
         Reviewer::new(record, &Version::of(back, Some(schema)), None, circumstances).run()

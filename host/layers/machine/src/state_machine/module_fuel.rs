@@ -12,7 +12,7 @@ use quorate_wire::fuel::{BESIDE_MAX, RAISED_MAX};
 use super::MachineView;
 use super::place::{Active, limits_at};
 use super::registry::Registry;
-use crate::types::Level;
+use crate::types::Feature;
 
 /// The name of the setting. Its value has the form `shop=30000000;mail=15000000`.
 pub const MODULE_FUEL: &str = "module_fuel";
@@ -62,7 +62,7 @@ impl Registry {
     }
 
     fn raised_fuel(&self, name: &str) -> Option<u64> {
-        if self.level < Level::NINTH {
+        if !self.level.has(Feature::ModuleFuel) {
             return None;
         }
         parse(self.settings.get(MODULE_FUEL)?)?.get(name).copied()

@@ -14,7 +14,7 @@ use super::keys;
 use super::rows;
 use super::words;
 use crate::types::{
-    ClusterId, Level, LogId, Lsn, Outcome, RaftType, StateDigest, View, ViewError, Writes,
+    ClusterId, Feature, Level, LogId, Lsn, Outcome, RaftType, StateDigest, View, ViewError, Writes,
     size_of_writes,
 };
 use crate::wasm::Event;
@@ -90,7 +90,7 @@ impl DigestInput {
     pub fn new(previous: StateDigest, lsn: Lsn, level: Level) -> Self {
         let mut out = Writer::with_capacity(1024);
         (previous, lsn).encode(&mut out);
-        Self { out, covers_words: level < Level::SECOND }
+        Self { out, covers_words: !level.has(Feature::DigestsWithoutWords) }
     }
 
     /// Adds the outcome and the events of a command.

@@ -14,7 +14,7 @@ use super::modules::Modules;
 use super::registry::{Installed, Registry, Wait};
 use super::{MachineView, keys, rows};
 use crate::types::{
-    HostCommand, Level, ModuleCommand, ModuleDigest, ModuleManifest, View, ViewError,
+    Feature, HostCommand, Level, ModuleCommand, ModuleDigest, ModuleManifest, View, ViewError,
 };
 use crate::wasm::{CompilePriority, Fault, Module, Overlay, RuleChange, RuleLookup, RuleUse};
 
@@ -72,13 +72,16 @@ impl Rules {
 impl Registry {
     /// Returns whether a description is that of a rule. Earlier levels have no rules.
     pub fn is_rule(&self, description: &Description) -> bool {
-        self.level >= Level::FOURTH && description.is_rule()
+        self.level.has(Feature::CommitRules) && description.is_rule()
     }
 
     /// Returns the rules for the context of a call. `wait` tells whether the call may wait for the
     /// compiler.
     pub fn call_rules(&self, wait: Wait) -> Option<Arc<dyn RuleLookup>> {
-        let loader = self.rules.loader.as_ref().filter(|_| self.level >= Level::FOURTH)?.clone();
+        if !self.level.has(Feature::CommitRules) {
+            return None;
+        }
+        let loader = self.rules.loader.clone()?;
         let installed = self.modules.values().filter(|module| module.retired.is_none());
         let (mut rules, mut modules) = (Vec::new(), Vec::new());
         for module in installed {
@@ -102,7 +105,7 @@ impl Registry {
 
     /// Returns whether a command can change which rules are installed or acknowledged.
     pub fn may_change_rules(&self, command: &HostCommand) -> bool {
-        self.level >= Level::FOURTH
+        self.level.has(Feature::CommitRules)
             && matches!(
                 command,
                 HostCommand::PutModuleChunk { .. }

@@ -20,7 +20,7 @@ use super::depth::DepthLimit;
 use super::features;
 use super::prices::PriceList;
 use crate::config::ModuleEngine;
-use crate::types::Level;
+use crate::types::{Feature, Level};
 
 /// The maximum linear memory that a module can be granted. *Outcome*: the layout of the pool
 /// depends on it.
@@ -122,14 +122,14 @@ impl Stack {
             Purpose::Apply | Purpose::Read(_) => STACK_BYTES,
             Purpose::Rule(_) => RULE_STACK_BYTES,
         };
-        if level.0 < Level::EIGHTH.0 || matches!(purpose, Purpose::Read(_)) {
+        if !level.has(Feature::DepthCounter) || matches!(purpose, Purpose::Read(_)) {
             return Self { limit: None, native_bytes, is_strict: false, findings: Findings::NONE };
         }
         let limit = DepthLimit::of_earlier_stack(native_bytes);
         Self {
             limit: Some(limit),
             native_bytes: limit.stack_bytes(),
-            is_strict: level.0 >= Level::NINTH.0,
+            is_strict: level.has(Feature::StrictBuild),
             findings: Findings::NONE,
         }
     }

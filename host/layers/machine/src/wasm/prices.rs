@@ -9,7 +9,7 @@ use quorate_wire::fuel::{BYTE, CALL, JOB, ROW, SEEK, WRITE};
 use wasmtime::{OperatorCost, VariableOperatorCost};
 
 use super::depth;
-use crate::types::Level;
+use crate::types::{Feature, Level};
 
 /// The prices that modules pay, from one level on.
 pub(super) struct PriceList {
@@ -91,7 +91,7 @@ impl PriceList {
     /// Returns the fuel for each instruction.
     pub fn instructions(&self) -> OperatorCost {
         let cost = (self.instructions)();
-        if self.since >= Level::EIGHTH { depth::with_free_counter(cost) } else { cost }
+        if self.since.has(Feature::DepthCounter) { depth::with_free_counter(cost) } else { cost }
     }
 }
 

@@ -28,8 +28,7 @@ use super::receipts::{Flow, is_receipt};
 use super::stages::WriteStages;
 use crate::proto::peer::{Fate, ForwardReply, ForwardRequest};
 use crate::types::{
-    Action, AnyAction, AnyCommand, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, HostCommand, Lsn, Outcome,
-    Rejection,
+    Action, Command, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, HostCommand, Lsn, Outcome, Rejection,
 };
 
 /// Maximum number of groups of commands that a frontend has sent to the leader and that are not
@@ -263,10 +262,8 @@ fn accept(
     let mut class: Option<ProposalClass> = None;
     let (mut known, mut unknown) = (Vec::with_capacity(commands), Vec::new());
     for (place, command) in request.commands.into_iter().enumerate() {
-        let own = match AnyCommand::unpack_shared(&command).map(|command| command.action) {
-            Ok(AnyAction::Plain(Action::Host(
-                HostCommand::Found { .. } | HostCommand::Recover { .. },
-            ))) => {
+        let own = match Command::unpack_shared(&command).map(|command| command.action) {
+            Ok(Action::Host(HostCommand::Found { .. } | HostCommand::Recover { .. })) => {
                 return Err(Status::permission_denied(
                     "the leader accepts no command that founds or recovers a cluster: the first \
                      frontend founds it, and `quorate recover` works on a stopped frontend",

@@ -35,8 +35,8 @@ use tokio::time::{Instant, timeout_at};
 use super::leadership::Leadership;
 use super::stages::WriteStages;
 use crate::types::{
-    Action, AnyAction, AnyCommand, Backoff, BatchHeader, Caller, ENTRY_BYTES_MAX, Lsn, Outcome,
-    Rejection, RequestId, Room,
+    Action, Backoff, BatchHeader, Caller, Command, ENTRY_BYTES_MAX, Lsn, Outcome, Rejection,
+    RequestId, Room,
 };
 
 /// Creates the header of the next entry: the time and fresh entropy. Simulations supply their own.
@@ -134,15 +134,15 @@ impl Proposer {
         deadline: Instant,
     ) -> Result<(Lsn, Outcome), ProposeError> {
         let never = std::future::pending();
-        self.propose_any(caller, AnyAction::Plain(action), Room::Takes, deadline, never).await
+        self.propose_or_give_up(caller, action, Room::Takes, deadline, never).await
     }
 
     /// Works as [`propose`](Self::propose). When `give_up` ends, it fails with
     /// [`NoLeader`](ProposeError::NoLeader), unless the command may have been sent.
-    pub async fn propose_any(
+    pub async fn propose_or_give_up(
         &self,
         caller: &Caller,
-        action: AnyAction,
+        action: Action,
         room: Room,
         deadline: Instant,
         give_up: impl Future<Output = ()>,
@@ -270,16 +270,16 @@ impl<'a> Request<'a> {
         Self { shared, id: RequestId { client: shared.client, sequence }, floor }
     }
 
-    fn command(&self, caller: &Caller, action: &AnyAction) -> Bytes {
+    fn command(&self, caller: &Caller, action: &Action) -> Bytes {
         /// The size of everything but the payload, if the user has few roles.
         const HEAD_BYTES: usize = 200;
         let payload = match action {
-            AnyAction::Plain(Action::Module { payload, .. }) => payload.len(),
-            AnyAction::Keyed(command) => command.payload.len() + HEAD_BYTES,
+            Action::Module { payload, .. } => payload.len(),
+            Action::Keyed(command) => command.payload.len() + HEAD_BYTES,
             _ => 0,
         };
         let (caller, action) = (caller.clone(), action.clone());
-        let command = AnyCommand { request: self.id, floor: self.floor, caller, action };
+        let command = Command { request: self.id, floor: self.floor, caller, action };
         command.pack_with_capacity(HEAD_BYTES + payload).into()
     }
 }
@@ -416,8 +416,8 @@ mod tests {
         let (proposer, caller) = (Proposer::new(7, queue.clone(), leadership), Caller::HOST);
         for (is_sent, expected) in [(false, Some(Err(ProposeError::NoLeader))), (true, None)] {
             let (cut_off, is_cut_off) = tokio::sync::oneshot::channel::<()>();
-            let action = AnyAction::Plain(put());
-            let mut waiting = pin!(proposer.propose_any(
+            let action = put();
+            let mut waiting = pin!(proposer.propose_or_give_up(
                 &caller,
                 action,
                 Room::Takes,
@@ -443,7 +443,7 @@ mod tests {
             for outcome in [Outcome::Rejected(Rejection::Stale), applied.clone()] {
                 queue.ready(None).await;
                 let batch = queue.pack(Origin::Here).unwrap();
-                numbers.push(AnyCommand::unpack(&batch.commands[0]).unwrap().request.sequence);
+                numbers.push(Command::unpack(&batch.commands[0]).unwrap().request.sequence);
                 batch.answer(&vec![(Lsn(9), outcome)].into());
             }
             numbers

@@ -21,7 +21,9 @@ use tokio::time::{Instant, sleep};
 use crate::cluster::Cluster;
 use crate::cluster::changes::next_entry;
 use crate::state_machine::{LoadError, Machine, ModuleState, ModuleStatus};
-use crate::types::{Caller, HostCommand, Level, Lsn, ModuleDigest, ModuleManifest, NodeId};
+use crate::types::{
+    Caller, Feature, HostCommand, Level, Lsn, ModuleDigest, ModuleManifest, NodeId,
+};
 use crate::wasm;
 
 /// Bytes of a module's file per log entry.
@@ -87,7 +89,7 @@ impl Tried {
             } else if self.wanted.contains(&digest) {
                 Some(1)
             } else {
-                let can_wait = view.level() >= Level::EIGHTH
+                let can_wait = view.level().has(Feature::RenewedAcknowledgements)
                     && said(module, mine) == Some(&None)
                     && !module.description.is_rule()
                     && machine.is_cold(&module.manifest);
@@ -168,7 +170,7 @@ pub async fn renew(
     deadline: Instant,
 ) -> Result<(), Failure> {
     let ModuleStatus { manifest, state, acknowledgements: given, .. } = module;
-    let has_level = cluster.machine().view().level() >= Level::EIGHTH;
+    let has_level = cluster.machine().view().level().has(Feature::RenewedAcknowledgements);
     let has_answered = given.iter().any(|(node, _)| *node == cluster.identity().node);
     if has_level
         && has_answered

@@ -13,7 +13,7 @@ use crate::state_machine::{
     Change, ChangeBody, Compared, DIFFERENCES_MAX, Machine, StateSummary, compare, remembered,
 };
 use crate::types::{
-    AnyCommand, BatchReply, Entry, EntryPayload, Lsn, Outcome, RequestId, StateDigest,
+    BatchReply, Command, Entry, EntryPayload, Lsn, Outcome, RequestId, StateDigest,
 };
 
 /// The result of a verification.
@@ -224,7 +224,7 @@ fn both(
     let Ok((_, packed)) = batch.unpack() else { return Ok(Vec::new()) };
     let mut all = Vec::with_capacity(packed.len());
     for (index, (packed, (at, replayed))) in packed.iter().zip(reply.outcomes.iter()).enumerate() {
-        let request = AnyCommand::unpack(packed).ok().map(|command| command.request);
+        let request = Command::unpack(packed).ok().map(|command| command.request);
         let stored = match request {
             Some(request) => stored.outcome(request, *at)?,
             None => None,

@@ -4,7 +4,9 @@
 
 use quorate_wire::{Failure, errors};
 
-use crate::types::{AnyAction, BatchResults, BatchedCall, CallBatch, Level, Outcome, Rejection};
+use crate::types::{
+    Action, BatchResults, BatchedCall, CallBatch, Feature, Level, Outcome, Rejection,
+};
 use crate::wasm::{Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_MAX};
 
 /// The size of the results from which on the further calls of a batch do not run, in bytes. The
@@ -30,9 +32,9 @@ pub(super) struct CallIndexes {
 
 impl CallIndexes {
     /// Goes on to the next command of the entry, whether that command will run or not.
-    pub fn advance(&mut self, action: &AnyAction) {
+    pub fn advance(&mut self, action: &Action) {
         self.shift = self.next_shift;
-        if let AnyAction::Batch(command) = action {
+        if let Action::Batch(command) = action {
             let further_calls = command.batch.calls.len().saturating_sub(1);
             self.next_shift += u32::try_from(further_calls).expect("an entry has limited bytes");
         }
@@ -83,7 +85,9 @@ impl CallRunner<'_> {
 
         // The same call may fit into the next entry, so its client must not be told to give up.
         let has_run_out = outcome == Outcome::Rejected(Rejection::OutOfFuel);
-        if ((is_short && has_run_out) || self.run.lacked_room()) && self.level >= Level::NINTH {
+        if ((is_short && has_run_out) || self.run.lacked_room())
+            && self.level.has(Feature::FullEntryRefusal)
+        {
             return Ok((entry_is_full(), effects));
         }
         Ok((outcome, effects))

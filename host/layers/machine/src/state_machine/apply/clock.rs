@@ -12,13 +12,13 @@ use crate::types::timekeeping::{
     AHEAD_US_MIN, ClockCommand, GAP_US_MAX, JobReview, PAUSE_US, Pause, Reset, STEP_US_MAX, Shift,
     Timekeeping,
 };
-use crate::types::{Level, Lsn, Token, format_time};
+use crate::types::{Feature, Lsn, Token, format_time};
 
 impl Host<'_> {
     /// Runs a command. `stamp_us` is the time that the leader has given to the entry. Returns 0 if
     /// nothing changes.
     pub fn keep_time(&mut self, command: ClockCommand, stamp_us: u64) -> Result<u64, Halt> {
-        ClockCommand::check_level(self.registry.level).map_err(Halt::Refused)?;
+        self.registry.level.require(Feature::Timekeeping).map_err(Halt::Refused)?;
         let (accounts, caller) = (&self.registry.accounts, &self.context.caller);
         accounts.check(caller, SystemPrivilege::Operate).map_err(Halt::Refused)?;
         let (before, now_us) = (self.registry.timekeeping.clone(), self.context.time_us);
@@ -52,7 +52,9 @@ impl Host<'_> {
 
     /// Begins a pause if the state that a restore or a recovery continues is old.
     pub fn pause_after_gap(&mut self, last_us: u64) {
-        if self.registry.level >= Level::SEVENTH && self.context.time_us > last_us + GAP_US_MAX {
+        if self.registry.level.has(Feature::Timekeeping)
+            && self.context.time_us > last_us + GAP_US_MAX
+        {
             let before = self.registry.timekeeping.clone();
             self.pause(last_us, true);
             self.save_timekeeping(&before);

@@ -20,9 +20,9 @@ use crate::state_machine::requests::Admission;
 use crate::types::abort::{Abort, CommandPosition};
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, AnyAction, AnyCommand, BatchHeader, BatchReply, BatchResults, CallBatch, Caller, Entry,
-    EntryPayload, HostCommand, IdempotencyKey, LogId, Lsn, ModuleDigest, NodeId, Outcome,
-    PlaceCommand, RaftType, Rejection, StoredMembership,
+    Action, BatchCommand, BatchHeader, BatchReply, BatchResults, Caller, Command, Entry,
+    EntryPayload, HostCommand, IdempotencyKey, KeyedCommand, LogId, Lsn, ModuleDigest, NodeId,
+    Outcome, PlaceCommand, RaftType, Rejection, StoredMembership,
 };
 use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tracer};
 
@@ -132,7 +132,7 @@ impl Run<'_> {
         for command in self.due(lsn) {
             self.gate.begin_command(CommandPosition { lsn, index: SCHEDULED_INDEX });
             let context = self.context(header, lsn, SCHEDULED_INDEX, Caller::HOST);
-            self.dispatch(log_id.leader_id.node_id, context, Action::Host(command), &mut guest)?;
+            self.dispatch(log_id.leader_id.node_id, context, &Action::Host(command), &mut guest)?;
             self.gate.end_command();
         }
         let mut outcomes = Vec::with_capacity(commands.len());
@@ -162,7 +162,7 @@ impl Run<'_> {
             // The history of the module has the outcome, which no client waits for.
             self.aborts.retain(|abort| abort.command != command);
             let context = self.context(header, command.lsn, index, operator);
-            self.dispatch(log_id.leader_id.node_id, context, Action::Host(replacement), guest)?;
+            self.dispatch(log_id.leader_id.node_id, context, &Action::Host(replacement), guest)?;
         }
         Ok(())
     }
@@ -181,14 +181,14 @@ impl Run<'_> {
         if let Some(abort) = Abort::of_packed(packed) {
             return Ok((lsn, Ended::unrun(self.confirm_abort(&abort)?)));
         }
-        let command = match AnyCommand::unpack_shared(packed) {
+        let command = match Command::unpack_shared(packed) {
             Ok(command) => command,
             // A newer frontend may be able to run this command. If this one rejected it, their
             // states would differ.
             Err(DecodeError::Unknown(byte)) => return Err(too_new("command", lsn, byte)),
             Err(_) => return rejected(Rejection::Malformed),
         };
-        let AnyCommand { request, floor, caller, action } = command;
+        let Command { request, floor, caller, action } = command;
         self.call_indexes.advance(&action);
         match self.requests.admit(request, floor) {
             Admission::Run => {}
@@ -200,21 +200,16 @@ impl Run<'_> {
             Ok(caller) => {
                 let context = self.context(header, lsn, index, caller);
                 let leader = log_id.leader_id.node_id;
-                match action {
-                    AnyAction::Plain(action) => self.dispatch(leader, context, action, guest)?,
-                    AnyAction::Keyed(command) => {
-                        let key = (&command.key, command.may_repeat);
-                        self.keyed(leader, &context, key, (command.action(), None), guest)?
+                match &action {
+                    Action::Clock(_) if self.abort_of(index).is_some() => Ended::aborted(),
+                    Action::Clock(command) => self.clock(leader, &context, *command, header)?,
+                    Action::Keyed(KeyedCommand { key, may_repeat, .. }) => {
+                        self.keyed(leader, &context, (key, *may_repeat), &action, guest)?
                     }
-                    AnyAction::Batch(command) => {
-                        let work = (command.action(), Some(&command.batch));
-                        match &command.key {
-                            Some(key) => self.keyed(leader, &context, (key, false), work, guest)?,
-                            None => self.dispatch_with(leader, context, work, guest)?,
-                        }
+                    Action::Batch(BatchCommand { key: Some(key), .. }) => {
+                        self.keyed(leader, &context, (key, false), &action, guest)?
                     }
-                    _ if self.abort_of(index).is_some() => Ended::aborted(),
-                    AnyAction::Clock(command) => self.clock(leader, &context, command, header)?,
+                    _ => self.dispatch(leader, context, &action, guest)?,
                 }
             }
             Err(refusal) => Ended::unrun(Outcome::Refused(refusal)),
@@ -223,48 +218,41 @@ impl Run<'_> {
         Ok((lsn, ended))
     }
 
-    /// Runs a command that is no batch.
+    /// Runs a command of a module or of the host. A savepoint separates its writes from earlier
+    /// ones, so that an [`Observer`](super::Observer) can tell them apart.
     fn dispatch(
         &mut self,
         leader: NodeId,
         context: EntryContext,
-        action: Action,
-        guest: &mut Guest,
-    ) -> Result<Ended, Fault> {
-        self.dispatch_with(leader, context, (action, None), guest)
-    }
-
-    /// Runs a command of the active module or of the host, with its calls if it is a batch. A
-    /// savepoint separates its writes from earlier ones, so that an [`Observer`](super::Observer)
-    /// can tell them apart.
-    fn dispatch_with(
-        &mut self,
-        leader: NodeId,
-        context: EntryContext,
-        (action, batch): (Action, Option<&CallBatch>),
+        action: &Action,
         guest: &mut Guest,
     ) -> Result<Ended, Fault> {
         let (lsn, index) = (context.lsn, context.index);
         for observer in &mut self.observers {
-            observer.begin_command(&context, &action, &self.registry);
+            observer.begin_command(&context, action, &self.registry);
         }
         self.overlay.savepoint();
         let is_aborted = self.abort_of(index).is_some();
         let is_converting = self.registry.places().any(|(_, place)| place.conversion().is_some());
         let followed = is_converting.then(|| context.clone());
         let ended = match action {
-            Action::Module { .. } if is_aborted => Ended::aborted(),
-            Action::Module { digest, payload } => {
-                self.module(context, digest, (&payload, batch), guest)?
-            }
             Action::Host(command) if is_aborted => {
-                self.as_host(leader, &context).give_up(command)?;
+                self.as_host(leader, &context).give_up(command.clone())?;
                 Ended::aborted()
             }
             Action::Host(command) => {
                 // This command may activate another module.
                 *guest = Guest::default();
-                self.host(leader, &self.call_indexes.shifted(context), command)?
+                self.host(leader, &self.call_indexes.shifted(context), command.clone())?
+            }
+            Action::Clock(_) => unreachable!("observers learn of the clock in another way"),
+            _ if is_aborted => Ended::aborted(),
+            Action::Module { digest, payload }
+            | Action::Keyed(KeyedCommand { digest, payload, .. }) => {
+                self.module(context, *digest, (payload, None), guest)?
+            }
+            Action::Batch(BatchCommand { digest, batch, .. }) => {
+                self.module(context, *digest, (&batch.pack(), Some(batch)), guest)?
             }
         };
         if let Some(context) = followed {
@@ -286,21 +274,23 @@ impl Run<'_> {
         leader: NodeId,
         context: &EntryContext,
         (key, may_repeat): (&IdempotencyKey, bool),
-        (action, batch): (Action, Option<&CallBatch>),
+        action: &Action,
         guest: &mut Guest,
     ) -> Result<Ended, Fault> {
         let active = action.module().and_then(|digest| self.registry.find_active(digest));
         let Some(active) = active.cloned() else {
-            return self.dispatch_with(leader, context.clone(), (action, batch), guest);
+            return self.dispatch(leader, context.clone(), action, guest);
         };
         let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
         if let Some(refusal) = answers.admit(key, &self.registry.timekeeping)? {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
-        let ended = self.dispatch_with(leader, context.clone(), (action, batch), guest)?;
+        let ended = self.dispatch(leader, context.clone(), action, guest)?;
 
         // A batch that was undone is final if the call that has undone it is.
-        let is_answered = match batch.and_then(|_| BatchResults::of_outcome(&ended.outcome)) {
+        let is_batch = matches!(action, Action::Batch(_));
+        let results = if is_batch { BatchResults::of_outcome(&ended.outcome) } else { None };
+        let is_answered = match results {
             Some(BatchResults::Undone { outcome, .. }) => is_final(may_repeat, &outcome),
             _ => is_final(may_repeat, &ended.outcome),
         };

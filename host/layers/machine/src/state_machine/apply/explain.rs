@@ -20,8 +20,8 @@ use crate::state_machine::registry::{Registry, SCHEDULED_INDEX};
 use crate::types::abort::Abort;
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, AnyAction, AnyCommand, Entry, EntryPayload, HostCommand, LogId, Lsn, ModuleDigest,
-    Outcome, RequestId, StateDigest, Writes,
+    Action, Command, Entry, EntryPayload, HostCommand, LogId, Lsn, ModuleDigest, Outcome,
+    RequestId, StateDigest, Writes,
 };
 use crate::wasm::{EntryContext, Event, Fault, Overlay, TracedCall, Tracer};
 
@@ -107,7 +107,7 @@ impl Observer for Explainer {
     fn begin_command(&mut self, context: &EntryContext, action: &Action, registry: &Registry) {
         self.description = match action {
             Action::Host(command) => Some(describe_command(command, context.lsn, registry)),
-            Action::Module { .. } => None,
+            _ => None,
         };
         let place = match action {
             Action::Host(HostCommand::Beside { name, .. }) => Some(name.as_str()),
@@ -165,23 +165,23 @@ impl Explainer {
     ) -> ExplainedCommand {
         let CommandEffects { description, events, calls, writes } =
             self.effects.remove(&index).unwrap_or_default();
-        let command = AnyCommand::unpack(packed).ok();
+        let command = Command::unpack(packed).ok();
         let (kind, details, module) = match command.as_ref().map(|command| &command.action) {
-            Some(AnyAction::Plain(Action::Module { digest, payload })) => {
+            Some(Action::Module { digest, payload }) => {
                 ("module", None, Some((*digest, payload.clone())))
             }
-            Some(AnyAction::Keyed(command)) => {
+            Some(Action::Keyed(command)) => {
                 ("module", None, Some((command.digest, command.payload.clone())))
             }
-            Some(AnyAction::Batch(command)) => {
+            Some(Action::Batch(command)) => {
                 let details = format!("a batch of {} calls", command.batch.calls.len());
                 ("module", Some(details), Some((command.digest, command.batch.pack().into())))
             }
-            Some(AnyAction::Clock(command)) => {
+            Some(Action::Clock(command)) => {
                 let (name, details) = describe_clock(*command, *at, &after.registry).ended(outcome);
                 (name, Some(details), None)
             }
-            Some(AnyAction::Plain(Action::Host(command))) => {
+            Some(Action::Host(command)) => {
                 let (name, details) = description.unwrap_or_else(|| {
                     describe_command(command, after.position.lsn(), &after.registry).ended(outcome)
                 });

@@ -9,7 +9,7 @@ use quorate_wire::{Codec, DecodeError, Description, Reader, versioned};
 
 use super::host::Host;
 use crate::state_machine::layout::{Record, StoredRows};
-use crate::types::{Level, Outcome, Rejection, Scan};
+use crate::types::{Feature, Outcome, Rejection, Scan};
 use crate::wasm::{EntryContext, EntryRun, Fault};
 
 // These limits change outcomes, so they belong to level 8.
@@ -73,7 +73,8 @@ impl Host<'_> {
                     Ok(next) => break next,
                     // A command has written each row, so a costly function still fits for one row.
                     Err(Outcome::Rejected(Rejection::OutOfFuel))
-                        if rows_max > 1 && self.registry.level >= Level::NINTH =>
+                        if rows_max > 1
+                            && self.registry.level.has(Feature::ShrinkingIndexSteps) =>
                     {
                         reduced_rows = Some(rows_max.div_ceil(STEP_DIVISOR));
                     }

@@ -9,7 +9,7 @@ use quorate_wire::Codec;
 use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
 use crate::state_machine::place::Active;
-use crate::types::{Level, Levels, NodeId};
+use crate::types::{Feature, Level, Levels, NodeId};
 use crate::wasm::Fault;
 
 impl Host<'_> {
@@ -41,12 +41,12 @@ impl Host<'_> {
                 "engine epoch {now} is in force already, and only a higher one can follow, not {to}"
             )));
         }
-        // The first level counts voters only. The frontend that proposes has checked the others.
-        let unable: Vec<NodeId> = if now == Level::FIRST {
+        let unable: Vec<NodeId> = if now.has(Feature::LevelCheckOfObservers) {
+            self.registry.lacking(to)
+        } else {
+            // The frontend that proposes has checked the others.
             let voters = self.registry.membership.membership().voter_ids();
             voters.filter(|node| !self.registry.levels_of(*node).contain(to)).collect()
-        } else {
-            self.registry.lacking(to)
         };
         let unable: Vec<String> = unable.iter().map(NodeId::to_string).collect();
         if !unable.is_empty() {

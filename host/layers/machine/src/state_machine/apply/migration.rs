@@ -28,7 +28,7 @@ use crate::state_machine::keys;
 use crate::state_machine::layout::{Audit, Consent, CopyProgress, Record};
 use crate::state_machine::place::Active;
 use crate::state_machine::registry::{Installed, Migration};
-use crate::types::{Level, Lsn, Outcome};
+use crate::types::{Feature, Level, Lsn, Outcome};
 use crate::wasm::{EntryContext, EntryRun, Fault, Module};
 
 /// Maximum number of steps in a whole migration. A longer one is refused. Each step has at most the
@@ -50,7 +50,8 @@ pub const CHECK_PAGES_MAX: usize = 1024;
 /// before, or had no rows.
 pub fn first_cursor(target: &Installed, way: SchemaWay, level: Level) -> Option<Vec<u8>> {
     let layout = target.api.as_ref()?.layout.as_ref()?;
-    (level >= Level::NINTH && !layout.conversions_on(way).is_empty()).then(after_conversions)
+    (level.has(Feature::SteppedConversions) && !layout.conversions_on(way).is_empty())
+        .then(after_conversions)
 }
 
 impl Host<'_> {

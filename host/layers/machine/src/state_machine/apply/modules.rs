@@ -11,7 +11,7 @@ use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
 use crate::state_machine::modules::{LARGE_FILE_BYTES, read_chunks};
 use crate::state_machine::registry::{Installed, Upload};
-use crate::types::{Level, ModuleDigest, ModuleManifest, NodeId};
+use crate::types::{Feature, ModuleDigest, ModuleManifest, NodeId};
 use crate::wasm::{Needs, imports_rules};
 
 /// Largest chunk, in bytes. A larger one is refused.
@@ -96,7 +96,7 @@ impl Host<'_> {
                 || self.registry.places().any(|(_, place)| {
                     place.scheduled.as_ref().is_some_and(|one| one.order.to == digest)
                 });
-            if self.registry.level >= Level::EIGHTH && is_large && !is_used {
+            if self.registry.level.has(Feature::RenewedAcknowledgements) && is_large && !is_used {
                 self.forget_acknowledgements(digest);
             }
             return Ok(0);
@@ -147,7 +147,7 @@ impl Host<'_> {
         if let Some(signed) = &signed {
             self.put(keys::signature(digest), signed.pack());
         }
-        if self.registry.level >= Level::FOURTH && imports_rules(&file) {
+        if self.registry.level.has(Feature::CommitRules) && imports_rules(&file) {
             self.put(keys::rule_asker(digest), true.pack());
             self.registry.rules.askers.insert(digest);
         }

@@ -13,7 +13,7 @@ use quorate_wire::Codec;
 use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
 use crate::state_machine::registry::{Installed, Purge};
-use crate::types::{Level, Lsn};
+use crate::types::{Feature, Lsn};
 use crate::wasm::RuleChange;
 
 /// Maximum number of rows that one step removes.
@@ -74,10 +74,10 @@ impl Host<'_> {
         self.registry.rules.change(self.overlay, name, &released);
         self.overlay.delete(keys::schema(name));
         self.registry.schemas.remove(name);
-        if self.registry.level >= Level::EIGHTH {
+        if self.registry.level.has(Feature::RowLayouts) {
             self.overlay.delete(keys::layout(name));
         }
-        if self.registry.level >= Level::NINTH {
+        if self.registry.level.has(Feature::SteppedConversions) {
             self.overlay.delete(keys::copy(name));
         }
         self.keep_purge(None);

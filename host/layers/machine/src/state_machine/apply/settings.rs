@@ -8,7 +8,7 @@ use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
 use crate::state_machine::module_fuel::{self, MODULE_FUEL};
 use crate::state_machine::signature;
-use crate::types::Level;
+use crate::types::Feature;
 
 /// The setting that allows several frontends on one host, if it is `true`.
 pub const ALLOW_COLOCATED: &str = "allow_colocated";
@@ -26,14 +26,14 @@ const VALUE_BYTES_MAX: usize = 4 << 10;
 impl Host<'_> {
     /// Changes all given settings or none. If a name occurs twice, the last value counts.
     pub fn set_all(&mut self, settings: Vec<(String, String)>) -> Result<u64, Halt> {
-        let (settings_max, name_bytes_max) = match self.registry.level >= Level::FIFTH {
+        let (settings_max, name_bytes_max) = match self.registry.level.has(Feature::MoreSettings) {
             true => (SETTINGS_MAX, NAME_BYTES_MAX),
             false => EARLIER_LIMITS,
         };
         let mut added = BTreeSet::new();
         for (name, value) in &settings {
             check(name, value, name_bytes_max)?;
-            let is_fuel = name == MODULE_FUEL && self.registry.level >= Level::NINTH;
+            let is_fuel = name == MODULE_FUEL && self.registry.level.has(Feature::ModuleFuel);
             if is_fuel && module_fuel::parse(value).is_none() {
                 return Err(refuse_with(errors::INVALID_VARIABLE_VALUE, module_fuel::expected()));
             }

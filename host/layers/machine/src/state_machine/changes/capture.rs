@@ -63,11 +63,11 @@ impl Observer for Recorder {
 
     fn begin_command(&mut self, context: &EntryContext, action: &Action, registry: &Registry) {
         self.beside = match action {
-            Action::Module { digest, .. } => {
-                registry.find_active(*digest).and_then(|active| active.place()).map(str::to_owned)
-            }
             Action::Host(HostCommand::Beside { name, .. }) => Some(name.clone()),
-            Action::Host(_) => None,
+            _ => {
+                let active = action.module().and_then(|digest| registry.find_active(digest));
+                active.and_then(|active| active.place()).map(str::to_owned)
+            }
         };
         self.command = match action {
             Action::Host(command) if self.entry.is_some() => {

@@ -10,7 +10,7 @@ use quorate_wire::{Codec, DecodeError, Reader, Writer, codec};
 use super::review::Version;
 use crate::state_machine::registry::{Activation, Installed, Registry};
 use crate::state_machine::{MachineView, keys, rows};
-use crate::types::{Level, Range, ViewError};
+use crate::types::{Feature, Range, ViewError};
 use crate::wasm::Overlay;
 
 /// The layout that reads all stored rows: that of the last version, with the tables and fields that
@@ -139,7 +139,7 @@ impl Registry {
     /// or an extension that an earlier level has not written.
     pub(super) fn record_of(&self, state: &Overlay, name: &str) -> Result<Record, ViewError> {
         let stored = Record::find(state, name)?;
-        let needs_extension = self.level >= Level::NINTH;
+        let needs_extension = self.level.has(Feature::StrictLayouts);
         if let Some(record) = stored.as_ref()
             && (record.extension.is_some() || !needs_extension)
         {

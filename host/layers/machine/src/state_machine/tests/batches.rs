@@ -6,8 +6,8 @@ use super::beside::{both, first_b};
 use super::cluster::*;
 use super::support::*;
 use crate::types::{
-    AnyAction, AnyCommand, BatchCommand, BatchResults, BatchedCall, CallBatch, Command,
-    HostCommand, IdempotencyKey, Level, Outcome, Rejection,
+    Action, BatchCommand, BatchResults, BatchedCall, CallBatch, Command, HostCommand,
+    IdempotencyKey, Level, Outcome, Rejection,
 };
 
 /// Returns a cluster at level 9, with the module `b` beside the default one.
@@ -25,18 +25,15 @@ fn batch(is_atomic: bool, payloads: &[&str]) -> BatchCommand {
 }
 
 /// Applies commands in one entry.
-fn run(cluster: &mut Cluster, actions: impl IntoIterator<Item = AnyAction>) -> Vec<Outcome> {
-    let pack = |action| {
-        let Command { request, floor, caller, .. } = cluster.client.host(HostCommand::Set(vec![]));
-        AnyCommand { request, floor, caller, action }.pack().into()
-    };
+fn run(cluster: &mut Cluster, actions: impl IntoIterator<Item = Action>) -> Vec<Outcome> {
+    let pack = |action| cluster.client.command(action).pack().into();
     let commands: Vec<_> = actions.into_iter().map(pack).collect();
     let outcomes = cluster.node.outcomes(cluster.log.packed(&commands));
     outcomes.into_iter().map(|(_, outcome)| outcome).collect()
 }
 
 fn results(cluster: &mut Cluster, command: BatchCommand) -> BatchResults {
-    BatchResults::of_outcome(&run(cluster, [AnyAction::Batch(command)])[0]).unwrap()
+    BatchResults::of_outcome(&run(cluster, [Action::Batch(command)])[0]).unwrap()
 }
 
 fn each(results: BatchResults) -> Vec<Outcome> {
@@ -86,8 +83,8 @@ fn one_failure_undoes_the_rows_and_jobs_of_an_atomic_batch() {
 #[test]
 fn all_calls_of_an_entry_have_rising_indexes_and_seeds_of_their_own() {
     let mut cluster = cluster();
-    let alone = || AnyAction::Plain(module(&first_b(), "c"));
-    let ended = run(&mut cluster, [alone(), AnyAction::Batch(batch(false, &["c"; 3])), alone()]);
+    let alone = || module(&first_b(), "c");
+    let ended = run(&mut cluster, [alone(), Action::Batch(batch(false, &["c"; 3])), alone()]);
     let batched = each(BatchResults::of_outcome(&ended[1]).unwrap());
     let calls = [&ended[0]].into_iter().chain(&batched).chain([&ended[2]]);
     assert_eq!(calls.map(|call| replied(call)[8]).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
@@ -99,8 +96,8 @@ fn all_calls_of_an_entry_have_rising_indexes_and_seeds_of_their_own() {
 #[test]
 fn a_batch_ends_with_its_fuel_and_a_call_that_finds_its_entry_full_may_try_again() {
     let mut cluster = cluster();
-    let costly = AnyAction::Batch(batch(false, &["l"; 11]));
-    let cheap = AnyAction::Plain(module(&first_b(), "pa1"));
+    let costly = Action::Batch(batch(false, &["l"; 11]));
+    let cheap = module(&first_b(), "pa1");
     let ended = run(&mut cluster, std::iter::repeat_n(costly, 10).chain([cheap]));
 
     let outcomes = each(BatchResults::of_outcome(&ended[9]).unwrap());
@@ -114,8 +111,8 @@ fn a_batch_ends_with_its_fuel_and_a_call_that_finds_its_entry_full_may_try_again
 fn a_call_that_finds_no_room_for_its_events_may_try_again_unless_its_own_batch_took_the_room() {
     let mut cluster = cluster();
     let large = format!("e{}", "x".repeat(1_000_000));
-    let full = AnyAction::Batch(batch(false, &[large.as_str(); 18]));
-    let alone = AnyAction::Plain(module(&first_b(), large.clone()));
+    let full = Action::Batch(batch(false, &[large.as_str(); 18]));
+    let alone = module(&first_b(), large.clone());
     let ended = run(&mut cluster, std::iter::repeat_n(full, 4).chain([alone]));
 
     // Three batches have emitted 17 events each, and the entry has room for 67.
@@ -130,7 +127,7 @@ fn a_key_is_used_up_unless_a_trap_has_undone_its_batch() {
     let mut cluster = cluster();
     let mut is_repeated = |text: &str, payloads: &[&str]| {
         let key = Some(IdempotencyKey { text: text.into(), request: [0; 32], floor: None });
-        let action = AnyAction::Batch(BatchCommand { key, ..batch(true, payloads) });
+        let action = Action::Batch(BatchCommand { key, ..batch(true, payloads) });
         let ended = run(&mut cluster, [action.clone(), action]);
         matches!(&ended[1], Outcome::Refused(failure) if errors::KEY_REUSED.is(failure))
     };

@@ -5,7 +5,7 @@ use quorate_wire::Codec;
 use super::cluster::*;
 use super::support::*;
 use crate::types::timekeeping::{ClockCommand, PAUSE_US, Timekeeping};
-use crate::types::{AnyAction, AnyCommand, Command, HostCommand, Level, Levels, NodeId, Outcome};
+use crate::types::{Action, HostCommand, Level, Levels, NodeId, Outcome};
 
 const DAY_US: u64 = 86_400_000_000;
 
@@ -23,8 +23,7 @@ impl Cluster {
     }
 
     fn clock(&mut self, command: ClockCommand) -> Outcome {
-        let Command { request, floor, caller, .. } = self.client.host(HostCommand::Set(Vec::new()));
-        let command = AnyCommand { request, floor, caller, action: AnyAction::Clock(command) };
+        let command = self.client.command(Action::Clock(command));
         self.node.outcomes(self.log.packed(&[command.pack().into()])).remove(0).1
     }
 

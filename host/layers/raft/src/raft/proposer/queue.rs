@@ -23,7 +23,7 @@ use super::throttle::Throttle;
 use crate::raft::stages::WriteStages;
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    AnyAction, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, Lsn, ModuleDigest, Outcome, Rejection,
+    Action, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, Lsn, ModuleDigest, Outcome, Rejection,
 };
 
 /// Maximum number of commands of this frontend's clients in flight. Further ones are refused.
@@ -78,17 +78,13 @@ pub(in crate::raft) struct ProposalClass {
 
 impl ProposalClass {
     /// Returns the class of a group with one command.
-    pub fn of(action: &AnyAction, first_attempt: bool) -> Self {
-        let plain = Self { first_attempt, ..Self::default() };
-        match action {
-            AnyAction::Plain(action) => {
-                Self { module: action.module(), activates: action.activates(), ..plain }
-            }
-            AnyAction::Keyed(command) => Self { module: Some(command.digest), ..plain },
-            AnyAction::Batch(command) => Self { module: Some(command.digest), ..plain },
-            AnyAction::Clock(command) => {
-                Self { precedes_time: matches!(command, ClockCommand::Pause { .. }), ..plain }
-            }
+    pub fn of(action: &Action, first_attempt: bool) -> Self {
+        Self {
+            first_attempt,
+            module: action.module(),
+            activates: action.activates(),
+            precedes_time: matches!(action, Action::Clock(ClockCommand::Pause { .. })),
+            insists: false,
         }
     }
 

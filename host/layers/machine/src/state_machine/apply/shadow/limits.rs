@@ -5,7 +5,7 @@ use quorate_wire::{Codec, Limits};
 
 use super::Shadow;
 use crate::state_machine::MODULE_FUEL;
-use crate::types::{AnyAction, AnyCommand, BatchReply, BatchResults, Outcome, Rejection};
+use crate::types::{Action, BatchReply, BatchResults, Command, Outcome, Rejection};
 
 /// Returns whether these settings change the fuel of modules.
 pub(super) fn sets_fuel(settings: &[(String, String)]) -> bool {
@@ -15,10 +15,10 @@ pub(super) fn sets_fuel(settings: &[(String, String)]) -> bool {
 /// Returns whether a command, or any call of a batch, has run out of fuel.
 fn has_run_out(command: &Bytes, outcome: &Outcome) -> bool {
     let out_of_fuel = Outcome::Rejected(Rejection::OutOfFuel);
-    let action = AnyCommand::unpack_shared(command).map(|command| command.action);
+    let action = Command::unpack_shared(command).map(|command| command.action);
 
     // The reply of a single call could look like the results of a batch.
-    if matches!(action, Ok(AnyAction::Batch(_)))
+    if matches!(action, Ok(Action::Batch(_)))
         && let Some(results) = BatchResults::of_outcome(outcome)
     {
         return results.outcomes().iter().any(|(_, outcome)| **outcome == out_of_fuel);

@@ -17,8 +17,8 @@ use crate::state_machine::privileges::check_module;
 use crate::state_machine::registry::Wait;
 use crate::types::abort::Abort;
 use crate::types::{
-    Action, AnyAction, AnyCommand, BatchHeader, BatchReply, BatchResults, BatchedCall, CallBatch,
-    Caller, Entry, EntryPayload, Lsn, Outcome, Rejection,
+    Action, BatchCommand, BatchHeader, BatchReply, BatchResults, BatchedCall, CallBatch, Caller,
+    Command, Entry, EntryPayload, KeyedCommand, Lsn, Outcome, Rejection,
 };
 use crate::wasm::{CallAccounts, Effects, EntryContext, EntryRun, Event, Overlay};
 
@@ -61,7 +61,7 @@ impl Shadow {
 
         let (mut guest, mut seen, mut indexes) = (None, BTreeSet::new(), CallIndexes::default());
         for (index, (packed, (at, active))) in (0u32..).zip(commands.iter().zip(&*reply.outcomes)) {
-            let Ok(command) = AnyCommand::unpack(packed) else { continue };
+            let Ok(command) = Command::unpack(packed) else { continue };
             indexes.advance(&command.action);
             // An aborted command may end the frontend that checks the next version too.
             let is_aborted = aborts.iter().any(|abort| abort.command.index == index);
@@ -71,26 +71,23 @@ impl Shadow {
             let Some(caller) = self.registry.accounts.current(&command.caller) else { continue };
             let context = self.replayed_context(&header, lsn, index, caller);
 
-            let (action, batch) = match command.action {
-                AnyAction::Plain(action) => (action, None),
-                AnyAction::Keyed(_) | AnyAction::Batch(_) if was_turned_away(active) => continue,
-                AnyAction::Keyed(command) => (command.action(), None),
-                AnyAction::Batch(command) => {
-                    let action = command.action();
-                    let Some(batch) = as_it_ran(command.batch, active) else { continue };
-                    (action, Some(batch))
+            let (payload, batch) = match &command.action {
+                action if action.module().is_some_and(|it| Some(it) != self.replaced) => continue,
+                Action::Keyed(_) | Action::Batch(_) if was_turned_away(active) => continue,
+                Action::Module { payload, .. } | Action::Keyed(KeyedCommand { payload, .. }) => {
+                    (payload.clone(), None)
                 }
-                AnyAction::Clock(command) => {
-                    let run = |host: &mut Host<'_>| host.keep_time(command, header.time_us);
+                Action::Batch(BatchCommand { batch, .. }) => {
+                    let Some(as_run) = as_it_ran(batch.clone(), active) else { continue };
+                    (batch.pack().into(), Some(as_run))
+                }
+                Action::Clock(command) => {
+                    let run = |host: &mut Host<'_>| host.keep_time(*command, header.time_us);
                     outcome(self.host_at(&context, overlay, None, run))?;
                     let timekeeping = &self.registry.timekeeping;
                     self.position.clock_us = timekeeping.time_after(lsn, context.time_us);
                     continue;
                 }
-            };
-            let payload = match &action {
-                Action::Module { digest, .. } if Some(*digest) != self.replaced => continue,
-                Action::Module { payload, .. } => payload.clone(),
                 Action::Host(command) => {
                     guest = None;
                     if let Some(command) = self.to_run(command) {
@@ -101,7 +98,7 @@ impl Shadow {
                 }
             };
 
-            observer.begin_command(&context, &action, &self.registry);
+            observer.begin_command(&context, &command.action, &self.registry);
             overlay.savepoint();
             let run = guest.get_or_insert_with(|| {
                 let limits = self.limits_for(&commands, reply);
