@@ -39,7 +39,6 @@ pub(crate) use configuration::overlay_settings;
 pub(crate) use folders::{has_folders, offers, watch_folders};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
-use quorate_sql::{AbortStatement, ClockStatement};
 use quorate_wire::{Column, Description, Failure, HttpAnswer, Reply, errors};
 pub(crate) use show::open_access;
 use tokio::task::JoinError;
@@ -209,22 +208,6 @@ impl Backend for Services {
         };
         let step = step.map_err(|failure| self.with_awaited_votes(failure));
         step.map_ok(|it| Step::new(self.with_contact_warning(it.answer), it.has_written)).boxed()
-    }
-
-    fn execute_clock(
-        &self,
-        context: StatementContext,
-        statement: ClockStatement,
-    ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        self.run_clock(context, statement).boxed()
-    }
-
-    fn execute_abort(
-        &self,
-        context: StatementContext,
-        statement: AbortStatement,
-    ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        self.run_abort(context, statement).boxed()
     }
 
     fn until_cut_off(&self) -> BoxFuture<'_, Failure> {

@@ -60,7 +60,7 @@ pub use account::{
     NewPassword, ObjectPrivilege, PlaceGrant, RoleChoice, SystemPrivilege,
 };
 pub use alter::{AlterAction, AlterTable, ColumnPosition, FieldPath};
-pub use cluster::{ClusterStatement, FrontendKind};
+pub use cluster::{AbortStatement, ClusterStatement, FrontendKind, ModuleRemedy};
 pub use database::{AlterDatabase, CreateDatabase, DatabaseAction, DropDatabase};
 pub use external::{AlterCatalog, CreateCatalog, DropCatalog};
 pub use filter::{Comparison, Filter, Operand};
@@ -68,9 +68,7 @@ pub use iceberg::{
     IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn, Transformed,
     UnsetProperties,
 };
-pub use integration::{
-    IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES, public_integration_properties,
-};
+pub use integration::{IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES};
 pub use materialized::{MaterializedAction, MaterializedLayout, MaterializedStatement, Refresh};
 pub use module::{
     ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,

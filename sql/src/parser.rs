@@ -5,7 +5,6 @@
 //! by a noun (`identifier`, `list`) parses that element. Recursive functions must use
 //! [`Parser::nested`], and repetitions must use [`Parser::list`], because these enforce the limits.
 
-mod abort;
 mod account;
 mod alter;
 mod catalog;
@@ -45,9 +44,7 @@ use crate::limits::{DEPTH_MAX, LIST_ITEMS_MAX, NEAR_CHARS_MAX};
 use crate::redact::has_secrets;
 use crate::token::{Token, TokenKind};
 
-pub use abort::{AbortStatement, ModuleRemedy, abort_statement};
 pub use catalog::{catalog_statement, catalog_statement_in};
-pub use cluster::{ClockStatement, clock_statement};
 pub use grant::{CREATE_BRANCH, branch_grant, place_grants};
 pub use host::host_statement;
 pub use spark::unset_properties;

@@ -233,7 +233,7 @@ fn a_module_is_installed_only_with_a_signature_that_the_cluster_trusts() {
     client.ok("ACTIVATE MODULE 'kv@1.0.1'");
     // A module without a signature can stay active, but cannot be activated.
     client.error("ROLLBACK MODULE", "the module is not signed");
-    client.error("ALTER SYSTEM SET ENGINE EPOCH 99", "do not know cluster version 99");
+    client.error("ALTER SYSTEM SET LEVEL 99", "do not know cluster version 99");
 }
 
 #[test]

@@ -348,7 +348,7 @@ fn a_module_of_the_new_level_is_checked_with_entries_from_before_the_level_rose(
     release.quorate(&["module", "install", modules::CATALOG_1]).expect(1, &[]);
     let client = release.frontend.mariadb();
     client.ok("CREATE DATABASE before_the_rise");
-    let raise = format!("ALTER SYSTEM SET ENGINE EPOCH {}", Level::NEWEST);
+    let raise = format!("ALTER SYSTEM SET LEVEL {}", Level::NEWEST);
     eventually("the level rises", || client.run(&raise).ok());
     release.quorate(&["module", "install", modules::CATALOG_1]).expect(0, &[]);
     let found = client.ok(&format!("CHECK MODULE 'catalog@{VERSION}' LIMIT 100"));

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_sql::{AbortStatement, ModuleRemedy, RollbackModule, SystemPrivilege};
+use quorate_sql::{AbortStatement, ModuleRemedy, RollbackModule};
 use quorate_wire::{Failure, Reply, errors};
 use tokio::time::{Instant, sleep};
 
@@ -26,7 +26,6 @@ impl Services {
         context: StatementContext,
         statement: AbortStatement,
     ) -> Result<Answer, Failure> {
-        self.check_privilege(&context, &[SystemPrivilege::Operate]).await?;
         let aborts = self.aborts.as_ref().ok_or_else(|| refused("there is no log".to_owned()))?;
         let Blocked { command, aborts: earlier_aborts, .. } =
             self.blocked_at(Lsn(statement.lsn))?;

@@ -1,6 +1,5 @@
 //! Executes `ALTER SYSTEM CONFIRM CLOCK` and `ALTER SYSTEM RESET CLOCK`.
 
-use quorate_sql::{ClockStatement, SystemPrivilege};
 use quorate_wire::{Failure, Reply};
 
 use super::cluster::refused;
@@ -13,17 +12,15 @@ impl Services {
     pub(super) async fn run_clock(
         &self,
         context: StatementContext,
-        statement: ClockStatement,
+        command: ClockCommand,
     ) -> Result<Answer, Failure> {
-        self.check_privilege(&context, &[SystemPrivilege::Operate]).await?;
         self.barrier.catch_up(context.deadline).await?;
-        let resets = statement == ClockStatement::Reset;
+        let resets = command == ClockCommand::Reset;
         if resets && context.module.is_some() {
             let message = "the default module must mend its times too; nothing was changed. Run \
                            the statement in a session that has chosen no module";
             return Err(refused(message.to_owned()));
         }
-        let command = if resets { ClockCommand::Reset } else { ClockCommand::Confirm };
         let lsn = self.cluster.run_clock(&context.caller, command, context.deadline).await?;
         // A repeated statement finishes the module's part, so that runs also if the time was right.
         let mends = resets && offers(&self.cluster, ContractStatement::MendTimes);

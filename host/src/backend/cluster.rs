@@ -7,6 +7,7 @@ use super::{Services, permission};
 use crate::cluster::upgrade::raise_level;
 use crate::session::{Answer, StatementContext};
 use crate::types::Level;
+use crate::types::timekeeping::ClockCommand;
 
 impl Services {
     pub(super) async fn run_cluster(
@@ -37,12 +38,15 @@ impl Services {
                 self.show_config(&context, filter.as_ref()).await
             }
             ClusterStatement::SetConfig(properties) => self.set_config(&context, properties).await,
-            ClusterStatement::SetEngineEpoch(level) => {
+            ClusterStatement::SetLevel(level) => {
                 self.barrier.wait(&context).await?;
                 let (caller, deadline) = (&context.caller, context.deadline);
                 let lsn = raise_level(&self.cluster, caller, Level(level), deadline).await?;
                 Ok(Answer::new(Reply::done(), lsn.0))
             }
+            ClusterStatement::AbortCommand(abort) => self.run_abort(context, abort).await,
+            ClusterStatement::ConfirmClock => self.run_clock(context, ClockCommand::Confirm).await,
+            ClusterStatement::ResetClock => self.run_clock(context, ClockCommand::Reset).await,
             ClusterStatement::TakeOverWarehouse(folder) => self.take_over(&context, &folder).await,
             ClusterStatement::CreateImage => {
                 self.cluster.machine().usable()?;

@@ -79,8 +79,11 @@ pub fn of_cluster(statement: &ClusterStatement) -> &'static [OneOf] {
         | ClusterStatement::ModifyFrontendKind { .. }
         | ClusterStatement::TransferLeader { .. }
         | ClusterStatement::TakeOverWarehouse(_)
-        | ClusterStatement::SetEngineEpoch(_) => &[&[Node]],
+        | ClusterStatement::SetLevel(_) => &[&[Node]],
         ClusterStatement::CreateImage | ClusterStatement::ShowFrontends => &[&[Operate, Node]],
+        ClusterStatement::AbortCommand(_)
+        | ClusterStatement::ConfirmClock
+        | ClusterStatement::ResetClock => &[&[Operate]],
         ClusterStatement::ShowProc(path) if super::proc::runs_module(path) => &[&[Plugin]],
         // Any user may use the console, and `quorate diff` must find it.
         ClusterStatement::ShowConfig(Some(quorate_sql::ShowFilter::Like(key)))
@@ -141,7 +144,10 @@ mod tests {
 
     #[test]
     fn statements_of_the_host_need_the_privileges_of_starrocks() {
-        let cases: [(&str, &[OneOf]); 8] = [
+        let cases: [(&str, &[OneOf]); 11] = [
+            ("ALTER SYSTEM ABORT COMMAND AT LSN 7", &[&[Operate]]),
+            ("ALTER SYSTEM CONFIRM CLOCK", &[&[Operate]]),
+            ("ALTER SYSTEM RESET CLOCK", &[&[Operate]]),
             ("ALTER SYSTEM ADD FOLLOWER 'h:9010'", &[&[Node]]),
             ("ALTER SYSTEM TRANSFER LEADER TO 'h:9010'", &[&[Node]]),
             ("SHOW FRONTENDS", &[&[Operate, Node]]),

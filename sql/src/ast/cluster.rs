@@ -53,9 +53,16 @@ pub enum ClusterStatement {
     TakeOverWarehouse(String),
     /// `ALTER SYSTEM CREATE IMAGE`: the frontend that serves the client takes a Raft snapshot.
     CreateImage,
-    /// `ALTER SYSTEM SET LEVEL n`, also written `SET ENGINE EPOCH n`: raises the level, which says
-    /// which commands, rows and rules are in force.
-    SetEngineEpoch(u32),
+    /// `ALTER SYSTEM SET LEVEL n`: raises the level, which says which commands, rows and rules are
+    /// in force.
+    SetLevel(u32),
+    /// Aborts a committed command that no frontend can apply.
+    AbortCommand(AbortStatement),
+    /// `ALTER SYSTEM CONFIRM CLOCK`: the time has leapt, and is right.
+    ConfirmClock,
+    /// `ALTER SYSTEM RESET CLOCK`: the cluster's time is ahead, and goes back to that of the
+    /// clocks.
+    ResetClock,
     /// `SHOW FRONTENDS`.
     ShowFrontends,
     /// `SHOW PROC 'path'`.
@@ -64,6 +71,26 @@ pub enum ClusterStatement {
     ShowConfig(Option<ShowFilter>),
     /// `ADMIN SET FRONTEND CONFIG ("key" = "value", ..)`.
     SetConfig(Vec<Property>),
+}
+
+/// `ALTER SYSTEM ABORT COMMAND AT LSN n [AND {ROLLBACK | DEACTIVATE} MODULE] [FORCE]`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AbortStatement {
+    /// The LSN of the entry with the command.
+    pub lsn: u64,
+    /// The way in which the command's module is taken out of service.
+    pub remedy: Option<ModuleRemedy>,
+    /// True for `FORCE`.
+    pub force: bool,
+}
+
+/// The way in which an abort takes the module of its command out of service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ModuleRemedy {
+    /// `AND ROLLBACK MODULE`.
+    Rollback,
+    /// `AND DEACTIVATE MODULE`.
+    Deactivate,
 }
 
 keywords! {

@@ -47,19 +47,8 @@ pub enum IntegrationStatement {
     ShowGrants(String),
 }
 
-/// Returns the properties of a security integration whose values are public. No other value is
-/// printed.
-pub fn public_integration_properties() -> impl Iterator<Item = &'static str> {
-    PUBLIC_INTEGRATION_PROPERTIES.into_iter().chain([
-        "quorate.allow_bound_tokens",
-        "quorate.assume_verified",
-        "quorate.session_seconds",
-        "quorate.token_types",
-    ])
-}
-
-/// The public properties of release 0.2.3. [`public_integration_properties`] adds the later keys.
-pub const PUBLIC_INTEGRATION_PROPERTIES: [&str; 18] = [
+/// The properties of a security integration whose values are public. No other value is printed.
+pub const PUBLIC_INTEGRATION_PROPERTIES: &[&str] = &[
     "type",
     "comment",
     "required_issuer",
@@ -78,4 +67,8 @@ pub const PUBLIC_INTEGRATION_PROPERTIES: [&str; 18] = [
     "auth_server_url",
     "token_server_url",
     "redirect_url",
+    "quorate.allow_bound_tokens",
+    "quorate.assume_verified",
+    "quorate.session_seconds",
+    "quorate.token_types",
 ];

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::ast::{IntegrationStatement, Property, public_integration_properties};
+use crate::ast::{IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES, Property};
 use crate::display::{if_exists, if_not_exists, joined, write_properties};
 use crate::quote::{quote_ident, quote_string};
 
@@ -40,7 +40,7 @@ impl Display for IntegrationStatement {
 }
 
 fn masked(properties: &[Property]) -> Vec<Property> {
-    let is_public = |key: &str| public_integration_properties().any(|public| public == key);
+    let is_public = |key: &str| PUBLIC_INTEGRATION_PROPERTIES.contains(&key);
     let mask = |property: &Property| match is_public(&property.key) {
         true => property.clone(),
         false => Property { key: property.key.clone(), value: "***".to_owned() },

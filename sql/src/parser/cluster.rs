@@ -1,32 +1,7 @@
 //! Parses statements that manage frontends and their configuration.
 
-use crate::ast::{ClusterStatement, FrontendKind};
+use crate::ast::{AbortStatement, ClusterStatement, FrontendKind, ModuleRemedy};
 use crate::parser::{Parser, Result};
-
-/// Parses `ALTER SYSTEM { CONFIRM | RESET } CLOCK`. Returns `None` for any other text.
-///
-/// [`host_statement`](crate::host_statement) refuses these statements, because its type cannot
-/// grow.
-pub fn clock_statement(text: &str) -> Option<ClockStatement> {
-    let parsed = Parser::whole(text, |parser| {
-        parser.expect_words(&["ALTER", "SYSTEM"])?;
-        let verb = parser.expect_any(&["CONFIRM", "RESET"])?;
-        parser.expect("CLOCK")?;
-        Ok(if verb == "RESET" { ClockStatement::Reset } else { ClockStatement::Confirm })
-    });
-    parsed.ok()
-}
-
-/// A statement about the cluster's time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ClockStatement {
-    /// `ALTER SYSTEM CONFIRM CLOCK`: the time has leapt, and is right.
-    Confirm,
-    /// `ALTER SYSTEM RESET CLOCK`: the cluster's time is ahead, and goes back to that of the
-    /// clocks.
-    Reset,
-}
 
 impl Parser<'_> {
     /// Parses `ALTER SYSTEM ..` or `ADMIN .. FRONTEND CONFIG ..`.
@@ -77,13 +52,34 @@ impl Parser<'_> {
         if self.accept_words(&["CREATE", "IMAGE"]) {
             return Ok(ClusterStatement::CreateImage);
         }
-        if self.accept_words(&["SET", "LEVEL"]) || self.accept_words(&["SET", "ENGINE", "EPOCH"]) {
-            return Ok(ClusterStatement::SetEngineEpoch(self.integer_in("level", 0..=u32::MAX)?));
+        if self.accept_words(&["SET", "LEVEL"]) {
+            return Ok(ClusterStatement::SetLevel(self.integer_in("level", 0..=u32::MAX)?));
+        }
+        if self.accept("ABORT") {
+            return self.abort_command().map(ClusterStatement::AbortCommand);
+        }
+        if self.accept_words(&["CONFIRM", "CLOCK"]) {
+            return Ok(ClusterStatement::ConfirmClock);
+        }
+        if self.accept_words(&["RESET", "CLOCK"]) {
+            return Ok(ClusterStatement::ResetClock);
         }
         Err(self.expected(
             "ADD, DROP, MODIFY FRONTEND, TRANSFER LEADER, TAKE OVER WAREHOUSE, CREATE IMAGE, SET \
              LEVEL, ABORT COMMAND, CONFIRM CLOCK or RESET CLOCK",
         ))
+    }
+
+    /// Parses the rest of `ALTER SYSTEM ABORT`.
+    fn abort_command(&mut self) -> Result<AbortStatement> {
+        self.expect_words(&["COMMAND", "AT", "LSN"])?;
+        let lsn = self.integer("an LSN")?;
+        let remedy = self.optional("AND", |parser| {
+            let verb = parser.expect_any(&["ROLLBACK", "DEACTIVATE"])?;
+            parser.expect("MODULE")?;
+            Ok(if verb == "ROLLBACK" { ModuleRemedy::Rollback } else { ModuleRemedy::Deactivate })
+        })?;
+        Ok(AbortStatement { lsn, remedy, force: self.accept("FORCE") })
     }
 
     /// Parses `"host:port" TO FOLLOWER | OBSERVER [FORCE]`, the rest of `MODIFY FRONTEND`.

@@ -344,9 +344,7 @@ fn frontends_and_their_configuration() {
         ClusterStatement::TakeOverWarehouse("s3://b/lake".into())
     );
     assert_eq!(cluster("ALTER SYSTEM CREATE IMAGE"), ClusterStatement::CreateImage);
-    let epoch = ClusterStatement::SetEngineEpoch(2);
-    assert_eq!(cluster("ALTER SYSTEM SET ENGINE EPOCH 2"), epoch);
-    assert_eq!(cluster("ALTER SYSTEM SET LEVEL 2"), epoch);
+    assert_eq!(cluster("ALTER SYSTEM SET LEVEL 2"), ClusterStatement::SetLevel(2));
     assert_eq!(cluster("/* x */ SHOW FRONTENDS -- y"), ClusterStatement::ShowFrontends);
     assert_eq!(cluster("SHOW PROC '/frontends'"), ClusterStatement::ShowProc("/frontends".into()));
     assert_eq!(
@@ -444,10 +442,29 @@ fn activations_at_once_and_later() {
 
 #[test]
 fn the_statements_about_the_clock_take_nothing_else() {
-    use quorate_sql::{ClockStatement, clock_statement};
-    assert_eq!(clock_statement("alter system reset clock;"), Some(ClockStatement::Reset));
-    assert_eq!(clock_statement("ALTER SYSTEM /**/ CONFIRM CLOCK"), Some(ClockStatement::Confirm));
-    for other in ["ALTER SYSTEM RESET", "ALTER SYSTEM RESET CLOCK TO '2020-01-01'", "RESET CLOCK"] {
-        assert_eq!(clock_statement(other), None, "{other}");
+    assert_eq!(cluster("alter system reset clock;"), ClusterStatement::ResetClock);
+    assert_eq!(cluster("ALTER SYSTEM /**/ CONFIRM CLOCK"), ClusterStatement::ConfirmClock);
+    for other in ["ALTER SYSTEM RESET", "ALTER SYSTEM RESET CLOCK TO '2020-01-01'"] {
+        assert!(host_statement(other).is_err(), "{other}");
     }
+    assert_eq!(host_statement("RESET CLOCK"), Ok(None));
+}
+
+#[test]
+fn an_abort_names_an_lsn_and_may_end_the_service_of_the_module() {
+    use quorate_sql::{AbortStatement, ModuleRemedy};
+    let plain = AbortStatement { lsn: 7, remedy: None, force: false };
+    assert_eq!(
+        cluster("alter system abort command at lsn 7;"),
+        ClusterStatement::AbortCommand(plain)
+    );
+    let whole = AbortStatement { remedy: Some(ModuleRemedy::Deactivate), force: true, ..plain };
+    assert_eq!(
+        cluster("ALTER SYSTEM ABORT COMMAND AT LSN 7 AND DEACTIVATE MODULE FORCE"),
+        ClusterStatement::AbortCommand(whole)
+    );
+
+    let error =
+        host_statement("ALTER SYSTEM ABORT COMMAND AT LSN 7 AND RETIRE MODULE").unwrap_err();
+    assert!(error.to_string().contains("ROLLBACK"), "{error}");
 }

@@ -105,22 +105,6 @@ impl Backend for Watching {
         .boxed()
     }
 
-    fn execute_clock(
-        &self,
-        context: StatementContext,
-        statement: quorate_sql::ClockStatement,
-    ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        self.inner.execute_clock(context, statement)
-    }
-
-    fn execute_abort(
-        &self,
-        context: StatementContext,
-        statement: quorate_sql::AbortStatement,
-    ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        self.inner.execute_abort(context, statement)
-    }
-
     fn describe(
         &self,
         context: StatementContext,

@@ -184,26 +184,6 @@ pub trait Backend: Send + Sync + 'static {
         })
     }
 
-    /// Executes a statement about the cluster's time, which is no [`Statement`].
-    fn execute_clock(
-        &self,
-        _context: StatementContext,
-        _statement: quorate_sql::ClockStatement,
-    ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        let unsupported = quorate_wire::errors::UNSUPPORTED;
-        Box::pin(std::future::ready(Err(Failure::of(unsupported, "this backend keeps no time"))))
-    }
-
-    /// Executes `ALTER SYSTEM ABORT COMMAND`, which is no [`Statement`].
-    fn execute_abort(
-        &self,
-        _context: StatementContext,
-        _statement: quorate_sql::AbortStatement,
-    ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        let unsupported = quorate_wire::errors::UNSUPPORTED;
-        Box::pin(std::future::ready(Err(Failure::of(unsupported, "this backend has no log"))))
-    }
-
     /// Waits until this frontend has lost its contact with a leader, and returns the error with
     /// which an HTTP client is sent to another frontend.
     fn until_cut_off(&self) -> BoxFuture<'_, Failure> {

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
-    AbortStatement, Account, AccountStatement, Assignment, ClockStatement, ClusterStatement,
-    HostStatement, ModuleStatement, ParseError, RoleChoice, Scope, SessionStatement, SetValue,
-    abort_statement, clock_statement, host_statement, is_query, quote_ident, redacted, tokens,
+    Account, AccountStatement, Assignment, ClusterStatement, HostStatement, ModuleStatement,
+    ParseError, RoleChoice, Scope, SessionStatement, SetValue, host_statement, is_query,
+    quote_ident, redacted, tokens,
 };
 use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
 
@@ -19,8 +19,6 @@ use crate::session::{Answer, AuditEvent, AuditKind, Request, Session, Statement,
 
 /// A parsed statement.
 enum Parsed {
-    Clock(ClockStatement),
-    Abort(AbortStatement),
     /// The session answers the statement itself.
     Session(SessionStatement),
     /// `SET ROLE`.
@@ -158,8 +156,9 @@ impl Session {
                 let running = self.begin(&shown, false);
                 self.execute_as(&user, &running).await
             }
-            Ok(Parsed::Clock(statement)) => self.execute_clock(statement, &shown).await,
-            Ok(Parsed::Abort(statement)) => self.execute_abort(statement, &shown).await,
+            Ok(Parsed::Backend(Statement::Cluster(ClusterStatement::ResetClock))) => {
+                self.reset_clock(&shown).await
+            }
             Ok(Parsed::Backend(statement)) => {
                 is_query = matches!(statement, Statement::Select(..));
                 let closes =
@@ -267,13 +266,7 @@ impl Session {
         let found = match host_statement(sql) {
             // A module may have a grammar of its own for savepoints.
             Err(_) if begins_like_a_savepoint(sql) => None,
-            Err(error) => {
-                if let Some(parsed) = abort_statement(sql) {
-                    return parsed.map(Parsed::Abort).map_err(syntax);
-                }
-                return clock_statement(sql).map(Parsed::Clock).ok_or_else(|| syntax(error));
-            }
-            Ok(found) => found,
+            found => found.map_err(syntax)?,
         };
         Ok(Parsed::Backend(match found {
             Some(HostStatement::Session(statement)) => match new_catalog(&statement) {
@@ -311,15 +304,13 @@ impl Session {
         Running::new(&self.entry, sql, timeout)
     }
 
-    /// Lets the backend execute a statement about the cluster's time, and then the module its part.
-    async fn execute_clock(
-        &mut self,
-        statement: ClockStatement,
-        sql: &str,
-    ) -> Result<Reply, Failure> {
+    /// Lets the backend reset the cluster's time, and then the module mend its own times. The
+    /// second part has a time limit of its own, and its error says how to go on.
+    async fn reset_clock(&mut self, sql: &str) -> Result<Reply, Failure> {
         let running = self.begin(sql, false);
         let backend = self.sessions.backend();
-        let answer = backend.execute_clock(self.context(&running), statement);
+        let answer = backend
+            .execute(self.context(&running), Statement::Cluster(ClusterStatement::ResetClock));
         let Answer { reply, lsn, follow_up, .. } = running.wait(Effect::Possible, answer).await?;
         drop(running);
         self.take_over(lsn, &[]);
@@ -333,21 +324,6 @@ impl Session {
             );
             failure
         })
-    }
-
-    /// Lets the backend abort a committed command.
-    async fn execute_abort(
-        &mut self,
-        statement: AbortStatement,
-        sql: &str,
-    ) -> Result<Reply, Failure> {
-        let running = self.begin(sql, false);
-        let backend = self.sessions.backend();
-        let answer = backend.execute_abort(self.context(&running), statement);
-        let Answer { reply, lsn, .. } = running.wait(Effect::Possible, answer).await?;
-        drop(running);
-        self.take_over(lsn, &[]);
-        Ok(reply)
     }
 
     /// Lets the backend execute a statement. `SHOW PROCESSLIST` shows it as `sql`.

@@ -1,25 +1,20 @@
 //! The notes on statements with lasting consequences. They are no warnings, because some drivers
 //! turn a warning into an error.
 
-use quorate_sql::{
-    ClockStatement, ClusterStatement, HostStatement, ModuleStatement, clock_statement,
-    host_statement,
-};
+use quorate_sql::{ClusterStatement, HostStatement, ModuleStatement, host_statement};
 
 /// Returns the lasting consequence of a statement of the host that has succeeded.
 pub fn of_statement(statement: &str) -> Option<String> {
-    let Ok(parsed) = host_statement(statement) else {
-        let confirms = clock_statement(statement) == Some(ClockStatement::Confirm);
-        return confirms
-            .then(|| "all that has expired by the cluster's time may now be deleted".to_owned());
-    };
-    Some(match parsed? {
+    Some(match host_statement(statement).ok()?? {
+        HostStatement::Cluster(ClusterStatement::ConfirmClock) => {
+            "all that has expired by the cluster's time may now be deleted".to_owned()
+        }
         HostStatement::Cluster(ClusterStatement::DropFrontends { .. }) => {
             "a dropped frontend stops, and cannot return with its data; it can only join anew, \
              with an empty meta_dir"
                 .to_owned()
         }
-        HostStatement::Cluster(ClusterStatement::SetEngineEpoch(level)) => format!(
+        HostStatement::Cluster(ClusterStatement::SetLevel(level)) => format!(
             "cluster version {level} cannot be lowered, and releases that lack it cannot open this \
              data; the only way back is an earlier backup (docs/operate/upgrade.md)"
         ),
@@ -42,7 +37,7 @@ mod tests {
     fn only_a_statement_with_lasting_consequences_has_a_note() {
         for (statement, words) in [
             ("/* old */ alter system drop observer 'a:1'", "cannot return"),
-            ("ALTER SYSTEM SET ENGINE EPOCH 8", "cluster version 8 cannot be lowered"),
+            ("ALTER SYSTEM SET LEVEL 8", "cluster version 8 cannot be lowered"),
             ("ALTER SYSTEM CONFIRM CLOCK", "deleted"),
             ("RETIRE MODULE 'kv@1.0.0'", "your own copy"),
             ("PURGE MODULE 'kv'", "for good"),

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use quorate_sql::public_integration_properties;
+use quorate_sql::PUBLIC_INTEGRATION_PROPERTIES;
 use reqwest::{Certificate, Url};
 
 use super::keys;
@@ -139,9 +139,9 @@ impl<'a> Settings<'a> {
     fn check_names(self) -> Result<()> {
         for name in self.0.0.keys().map(String::as_str) {
             ensure!(
-                name == SECRET || public_integration_properties().any(|known| known == name),
+                name == SECRET || PUBLIC_INTEGRATION_PROPERTIES.iter().any(|known| *known == name),
                 "there is no property '{name}'; there are {SECRET}, {}",
-                public_integration_properties().collect::<Vec<_>>().join(", ")
+                PUBLIC_INTEGRATION_PROPERTIES.join(", ")
             );
             ensure!(
                 self.is_for_browsers() || !OF_BROWSERS.contains(&name),
