@@ -261,7 +261,7 @@ pub(super) async fn assemble_with(
     let memory = Memory::of_frontend(config.client_mem_limit);
     runtime.meter_reads(memory.meters());
     let accounts = Arc::new(AppliedAccounts::new(cluster.clone()));
-    let logins = Logins::with_token_seconds(accounts, config.login_token_seconds.get());
+    let logins = Logins::new(accounts, config.login_token_seconds.get());
     let services = Services::new(
         health.clone(),
         operations.clone(),

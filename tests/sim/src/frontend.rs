@@ -81,7 +81,7 @@ impl Running {
     /// Opens a session.
     pub fn connect(&self) -> Option<Connection> {
         let mut session = self.sessions.open(Ipv4Addr::LOCALHOST.into()).ok()?;
-        session.authenticate(root(&self.sessions));
+        session.admit(root(&self.sessions));
         let (connection, asked) = mpsc::unbounded_channel();
         self.handle.spawn(serve(session, asked, Arc::clone(&self.answered)));
         Some(Connection(connection))
@@ -109,7 +109,7 @@ fn root(sessions: &Sessions) -> Login {
     let accounts = sessions.logins().accounts();
     let caller = accounts.caller(ROOT_USER, None).expect("root cannot be dropped");
     let account = accounts.users()[&ROOT_USER].name.clone();
-    Login { caller, account, token: None, until_us: None, external: None }
+    Login { caller, account, token: None, until_us: None, external: None, provider_token: None }
 }
 
 async fn serve(

@@ -23,9 +23,8 @@ mod exchange_key;
 mod external;
 mod password;
 mod pauses;
-mod proofs;
+mod provider_token;
 mod providers;
-mod released;
 mod sha256_crypt;
 mod source;
 #[cfg(test)]
@@ -42,7 +41,7 @@ use exchange_key::ExchangeKey;
 pub use external::is_external_name;
 pub use password::{Scramble, verifier};
 use pauses::Pauses;
-pub(crate) use proofs::Authenticated;
+pub use provider_token::ProviderToken;
 pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
 use quick_cache::sync::Cache;
 use quorate_wire::{Failure, errors};
@@ -60,8 +59,6 @@ use crate::types::{AccountName, Caller, ExternalUser, Verifier, wall_clock_us};
 /// Maximum length of the name of a user, in bytes.
 pub const USER_BYTES_MAX: usize = ACCOUNT_NAME_BYTES_MAX;
 
-/// The default time for which a login token is valid, in seconds.
-const LOGIN_TOKEN_SECONDS: u32 = 3600;
 /// Maximum number of passwords and tokens that a frontend has seen and remembers.
 const KNOWN_MAX: usize = 10_000;
 /// Maximum number of threads that compute slow hashes at the same time.
@@ -85,6 +82,8 @@ pub struct Login {
     pub until_us: Option<u64>,
     /// The user in the token of an identity provider. Its session ends at `until_us`.
     pub external: Option<Arc<ExternalUser>>,
+    /// That token, which is checked again when the accounts change.
+    pub provider_token: Option<Arc<ProviderToken>>,
 }
 
 impl Login {
@@ -134,8 +133,6 @@ pub struct Logins {
     pauses: Pauses,
     providers: Arc<Providers>,
     known: Cache<Credential, Arc<Known>>,
-    /// The providers' logins that programs have got through the released functions.
-    given_out: Cache<released::BareKey, Authenticated>,
     workers: Arc<Semaphore>,
     exchange_key: Arc<OnceLock<Option<ExchangeKey>>>,
     /// The time when the last refresh began.
@@ -145,21 +142,16 @@ pub struct Logins {
 }
 
 impl Logins {
-    /// Creates the check of credentials for a frontend.
-    pub fn new(source: Arc<dyn AccountSource>) -> Arc<Self> {
-        Self::with_token_seconds(source, LOGIN_TOKEN_SECONDS)
-    }
-
-    /// Works as [`new`](Self::new), with another lifetime of login tokens.
-    pub fn with_token_seconds(source: Arc<dyn AccountSource>, seconds: u32) -> Arc<Self> {
+    /// Creates the check of credentials for a frontend whose login tokens are valid for so many
+    /// seconds.
+    pub fn new(source: Arc<dyn AccountSource>, token_seconds: u32) -> Arc<Self> {
         Arc::new(Self {
             providers: Providers::new(Arc::clone(&source)),
             source,
             // Java's clients read the lifetime as a signed number with 32 bits.
-            token_us: u64::from(seconds.min(u32::MAX / 2)) * 1_000_000,
+            token_us: u64::from(token_seconds.min(u32::MAX / 2)) * 1_000_000,
             pauses: Pauses::new(),
             known: Cache::new(KNOWN_MAX),
-            given_out: Cache::new(KNOWN_MAX),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
             exchange_key: Arc::default(),
             refreshed: Mutex::default(),
@@ -220,16 +212,12 @@ impl Logins {
     ///
     /// # Errors
     /// 1045 if the token is unknown or has expired, or if its user cannot log in from this address.
-    pub(crate) async fn admit_token(
-        &self,
-        token: &str,
-        address: IpAddr,
-    ) -> Result<Authenticated, Failure> {
+    pub async fn with_token(&self, token: &str, address: IpAddr) -> Result<Login, Failure> {
         if external::is_of_provider(token) {
             return Box::pin(self.with_provider_token(token, address)).await;
         }
         let find = |accounts: &Accounts| self.find_token(accounts, token, address);
-        self.look_up_confirmed(find).await?.map(Authenticated::plain).ok_or_else(|| {
+        self.look_up_confirmed(find).await?.ok_or_else(|| {
             let address = address.to_canonical();
             self.refuse(format!(
                 "Access denied for '{address}': the token is unknown, has expired, or belongs to a \
@@ -284,7 +272,7 @@ impl Logins {
         let token = match login.until_us.is_none() && credential.accepts(&proof, &accounts) {
             true => {
                 let claims = Claims { roles: login.caller.roles.clone(), expires_us, proof };
-                token::seal(credential, &claims, &accounts)
+                token::seal(credential, &claims, &accounts, None)
             }
             false => None,
         };
@@ -409,7 +397,7 @@ impl Logins {
         } else {
             let sealed = Sealed::parse(text)?;
             let credential = sealed.credential;
-            let Claims { roles, expires_us, proof } = sealed.open_for(accounts, subject)?;
+            let Claims { roles, expires_us, proof } = sealed.open(accounts, subject)?;
             if now_us >= expires_us || !credential.accepts(&proof, accounts) {
                 return None;
             }
@@ -475,7 +463,14 @@ async fn work_with<T: Send + 'static>(
 fn login(accounts: &Accounts, user: u64) -> Option<Login> {
     let account = accounts.users().get(&user)?.name.clone();
     let caller = accounts.caller(user, None)?;
-    Some(Login { caller, account, token: None, until_us: None, external: None })
+    Some(Login {
+        caller,
+        account,
+        token: None,
+        until_us: None,
+        external: None,
+        provider_token: None,
+    })
 }
 
 /// Returns the login of a client that has shown the password of a user. As long as `root` has none,

@@ -32,7 +32,7 @@ use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status, Streaming};
 use tower::ServiceBuilder;
 
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::config::Port;
 use crate::proto::client::calls_server::CallsServer;
 use crate::proto::client::client_server::{Client as Service, ClientServer};
@@ -257,7 +257,7 @@ impl ClientService {
         client: &CheckedClient,
         privileges: AllOf,
         call: &str,
-    ) -> Result<Authenticated, Status> {
+    ) -> Result<Login, Status> {
         let (sessions, login) = (self.services.sessions(), client.login.clone());
         let permitted = require(sessions, &client.peer, login, privileges, call).await;
         permitted.map_err(|failure| status(&failure))
@@ -267,7 +267,7 @@ impl ClientService {
     fn while_allowed<T: Send + 'static>(
         &self,
         messages: Messages<T>,
-        login: Authenticated,
+        login: Login,
         privileges: AllOf,
     ) -> Messages<T> {
         while_permitted(messages, self.services.logins(), login, privileges)

@@ -50,7 +50,6 @@ mod local;
 mod permission;
 mod prepared;
 mod relations;
-mod released;
 mod running;
 mod services;
 mod sessions;
@@ -91,7 +90,6 @@ use prepared::Prepared;
 pub(crate) use prepared::unknown as unknown_statement;
 use quorate_wire::{Failure, Place, SessionChange, Value, errors};
 pub use relations::relations;
-pub use released::{permit, while_allowed};
 use running::Running;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
@@ -107,9 +105,8 @@ use variables::{SessionValues, Values};
 pub use watch::{LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
 
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::query::{self, Held, Memory};
-pub use crate::state_machine::ModuleStanding;
 use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
 /// Maximum size of a packet from a client, in bytes. Reported in `@@max_allowed_packet`. A
@@ -225,7 +222,7 @@ impl Session {
     /// Resets the session, sets its user and clears its current database. The server gets the login
     /// from [`Logins`](crate::access::Logins), which checks the credentials. Before this call, the
     /// session runs no statement.
-    pub(crate) fn admit(&mut self, login: Authenticated) {
+    pub fn admit(&mut self, login: Login) {
         self.identity = Identity::new(login, &self.sessions.logins().accounts());
         self.database = None;
         self.reset();

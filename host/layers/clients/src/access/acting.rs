@@ -96,7 +96,7 @@ impl Logins {
         }
         let accounts = self.accounts();
         let sealed = content(&accounts, own, None)
-            .and_then(|(secret, claims)| token::seal_for(secret, &claims, &accounts, Some(user)));
+            .and_then(|(secret, claims)| token::seal(secret, &claims, &accounts, Some(user)));
         Ok(format!("{}~{user}", sealed.ok_or_else(|| no_token(actor))?))
     }
 
@@ -139,7 +139,7 @@ impl Logins {
 /// Returns the secret behind an API token or a login token, and what the token proves.
 fn content(accounts: &Accounts, text: &str, user: Option<u64>) -> Option<(Credential, Claims)> {
     if let Some(sealed) = Sealed::parse(text) {
-        let (secret, claims) = (sealed.credential, sealed.open_for(accounts, user)?);
+        let (secret, claims) = (sealed.credential, sealed.open(accounts, user)?);
         return secret.accepts(&claims.proof, accounts).then_some((secret, claims));
     }
     let (id, token) = accounts.token(&token::api_token_hash(text)?)?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use quorate_wire::Failure;
 
 use super::providers::{JWT_BYTES_MAX, Jwt, PAUSE, Providers, Refusal};
-use super::{Authenticated, Login, Logins};
+use super::{Login, Logins, ProviderToken};
 use crate::types::AccountName;
 
 /// Returns whether a name is that of an external user. No local user has a colon in its name.
@@ -31,12 +31,12 @@ impl Logins {
     ///
     /// # Errors
     /// 1045 with the reason if the token is not valid, or is that of another user.
-    pub(crate) async fn admit_named_token(
+    pub(crate) async fn with_named_token(
         &self,
         name: &str,
         token: &str,
         address: IpAddr,
-    ) -> Result<Authenticated, Failure> {
+    ) -> Result<Login, Failure> {
         let login = self.with_provider_token(token, address).await?;
         let own = &login.caller.name;
         if own == name || own.split_inclusive(':').next() == Some(name) {
@@ -49,7 +49,7 @@ impl Logins {
         &self,
         token: &str,
         address: IpAddr,
-    ) -> Result<Authenticated, Failure> {
+    ) -> Result<Login, Failure> {
         let address = address.to_canonical();
         let refuse = |reason| self.refuse(format!("Access denied for '{address}': {reason}"));
         let token = Jwt::parse(token).map_err(refuse)?;
@@ -69,17 +69,17 @@ impl Logins {
         found.map_err(|refusal| refuse(refusal.reason))
     }
 
-    fn find_external(&self, token: &Jwt<'_>) -> Result<Authenticated, Refusal> {
+    fn find_external(&self, token: &Jwt<'_>) -> Result<Login, Refusal> {
         let accounts = self.accounts();
         let (user, until_us) = token.verify(accounts.integrations(), self.source.now_us())?;
         self.providers.note(token, &user, &accounts);
-        let login = Login {
+        Ok(Login {
             caller: accounts.external_caller(&user, None).unwrap_or_default(),
             account: AccountName { name: user.name.clone(), host: "%".to_owned() },
             token: None,
             until_us: Some(until_us),
             external: Some(Arc::new(user)),
-        };
-        Ok(Authenticated::by_provider(login, token.text(), &accounts))
+            provider_token: Some(Arc::new(ProviderToken::new(token.text(), &accounts))),
+        })
     }
 }

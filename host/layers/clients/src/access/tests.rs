@@ -64,7 +64,7 @@ impl AccountSource for Source {
 fn frontend(accounts: &Accounts) -> (Arc<Source>, Arc<Logins>) {
     let source = Arc::new(Source::default());
     *source.applied.lock() = Arc::new(accounts.clone());
-    let logins = Logins::new(Arc::<Source>::clone(&source));
+    let logins = Logins::new(Arc::<Source>::clone(&source), 3600);
     (source, logins)
 }
 
@@ -312,7 +312,7 @@ async fn nobody_can_make_a_login_token_from_the_state_alone() {
         (Credential::Token(101), hash),
     ] {
         let claims = Claims { roles: vec![DB_ADMIN], expires_us: HOUR_US, proof };
-        let forged = seal(credential, &claims, &accounts).unwrap();
+        let forged = seal(credential, &claims, &accounts, None).unwrap();
         refused(logins.with_token(&forged, here()).await);
     }
     // Without a password there is nothing to protect, and clients of a new cluster need tokens too.

@@ -160,7 +160,7 @@ impl Sealed {
 
     /// Decrypts the content. Returns `None` if the secret has changed since the token was issued,
     /// or if the token was not sealed for `user`.
-    pub fn open_for(mut self, accounts: &Accounts, user: Option<u64>) -> Option<Claims> {
+    pub fn open(mut self, accounts: &Accounts, user: Option<u64>) -> Option<Claims> {
         let key = self.credential.key(accounts)?;
         let context = context(self.credential, user);
         let nonce = Nonce::assume_unique_for_key(self.nonce);
@@ -168,13 +168,9 @@ impl Sealed {
     }
 }
 
-/// Creates a login token. Returns `None` if the user or the API token was dropped.
-pub(super) fn seal(credential: Credential, claims: &Claims, accounts: &Accounts) -> Option<String> {
-    seal_for(credential, claims, accounts, None)
-}
-
-/// Works as [`seal`]. With a `user`, the token only serves to act for that user.
-pub(super) fn seal_for(
+/// Creates a login token. With a `user`, it only serves to act for that user. Returns `None` if its
+/// owner or the API token was dropped.
+pub(super) fn seal(
     credential: Credential,
     claims: &Claims,
     accounts: &Accounts,

@@ -27,6 +27,7 @@ use tonic::{Status, Streaming};
 
 use super::memory::{STREAM_BYTES_FREE, Undecoded};
 use super::{Replies, status};
+use crate::access::Login;
 use crate::query::{Held, Memory};
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::{Protocol, QueryId, Trace};
@@ -233,7 +234,7 @@ impl<R: StreamedRequest> Conversation<R> {
         let caller = self.session.caller()?;
         let CheckedClient { peer, login } = &*self.client;
         if login.caller != *caller {
-            let login = login.clone().with_caller(caller.clone());
+            let login = Login { caller: caller.clone(), ..login.clone() };
             self.client = Arc::new(CheckedClient { peer: peer.clone(), login });
         }
         Ok(Arc::clone(&self.client))

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_wire::{Failure, errors};
 use serde_json::Value;
 
-use crate::access::{ActingToken, Authenticated, Login};
+use crate::access::{ActingToken, Login};
 use crate::session::Sessions;
 use crate::session::credentials::{self, Credentials, Peer};
 
@@ -27,7 +27,7 @@ pub(super) async fn log_in(
     sessions: &Sessions,
     peer: &Peer,
     headers: &HeaderMap,
-) -> Result<(Authenticated, Option<u64>), Failure> {
+) -> Result<(Login, Option<u64>), Failure> {
     if let Ok(Some(Credentials::Token(text))) = Credentials::of(headers)
         && let Some(token) = ActingToken::parse(&text)
     {
@@ -41,11 +41,9 @@ pub(super) async fn actor(
     sessions: &Sessions,
     peer: &Peer,
     token: ActingToken<'_>,
-) -> Result<Authenticated, Failure> {
+) -> Result<Login, Failure> {
     let login = sessions.logins().with_acting_token(token, peer.address).await;
-    login
-        .map(Authenticated::plain)
-        .inspect_err(|failure| sessions.audit().login(peer.address, "", Err(failure)))
+    login.inspect_err(|failure| sessions.audit().login(peer.address, "", Err(failure)))
 }
 
 /// Returns the token that answers an exchange: one for the subject's user, or the actor's `own`.

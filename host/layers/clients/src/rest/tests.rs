@@ -298,7 +298,7 @@ async fn a_change_is_in_doubt_if_the_backend_cannot_tell_and_a_read_can_be_repea
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     for (method, code) in [("POST", errors::OUTCOME_UNKNOWN), ("GET", errors::BUSY)] {
         let mut session = sessions.open(address).unwrap();
-        session.authenticate(sessions.logins().anonymous(address).await.unwrap());
+        session.admit(sessions.logins().anonymous(address).await.unwrap());
         let (method, path) = (method.to_owned(), "/hang".to_owned());
         let request = HttpRequest { method, path, ..HttpRequest::default() };
         let reply = session.execute_http(&request).await;

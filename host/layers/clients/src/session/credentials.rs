@@ -7,7 +7,6 @@
 #[cfg(test)]
 pub(crate) mod fixture;
 mod last;
-mod released;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -19,9 +18,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 pub(crate) use last::{CheckedClient, checked_client};
 use quorate_wire::{Failure, errors};
-pub use released::{Client, client, log_in};
 
-use crate::access::{Authenticated, Logins, is_external_name, resembles_jwt};
+use crate::access::{Login, Logins, is_external_name, resembles_jwt};
 use crate::security::PeerCertificate;
 use crate::session::Sessions;
 
@@ -118,18 +116,18 @@ impl Credentials {
         self,
         sessions: &Sessions,
         peer: &Peer,
-    ) -> Result<Authenticated, Failure> {
+    ) -> Result<Login, Failure> {
         let (logins, address) = (sessions.logins(), peer.address);
         let (user, login) = match self {
             Self::Password { user, password } => {
                 let login = if is_external_name(&user) && resembles_jwt(&password) {
-                    Box::pin(logins.admit_named_token(&user, &password, address)).await
+                    Box::pin(logins.with_named_token(&user, &password, address)).await
                 } else {
-                    logins.with_password(&user, &password, address).await.map(Authenticated::plain)
+                    logins.with_password(&user, &password, address).await
                 };
                 (user, login)
             }
-            Self::Token(token) => (String::new(), logins.admit_token(&token, address).await),
+            Self::Token(token) => (String::new(), logins.with_token(&token, address).await),
         };
         login.inspect_err(|failure| sessions.audit().login(address, &user, Err(failure)))
     }
@@ -143,10 +141,10 @@ pub(crate) async fn authenticate(
     sessions: &Sessions,
     peer: &Peer,
     headers: &HeaderMap,
-) -> Result<Authenticated, Failure> {
+) -> Result<Login, Failure> {
     let (logins, address) = (sessions.logins(), peer.address);
     if is_without_accounts(logins) {
-        return logins.anonymous(address).await.map(Authenticated::plain);
+        return logins.anonymous(address).await;
     }
     let (user, login) = match (Credentials::of(headers), &peer.certificate) {
         (Ok(Some(credentials)), _) => return credentials.authenticate(sessions, peer).await,
@@ -154,9 +152,7 @@ pub(crate) async fn authenticate(
         (Ok(None), None) => ("", logins.anonymous(address).await),
         (Err(failure), _) => ("", Err(failure)),
     };
-    login
-        .map(Authenticated::plain)
-        .inspect_err(|failure| sessions.audit().login(address, user, Err(failure)))
+    login.inspect_err(|failure| sessions.audit().login(address, user, Err(failure)))
 }
 
 /// Adds the ways to log in to an answer with status 401.
@@ -232,7 +228,7 @@ mod tests {
         fake.close(&[]);
         for token in [crate::access::new_api_token().0, "eyJ".repeat(200)] {
             let sent = basic(&format!("{token}:"));
-            let refusal = log_in(&sessions, &peer(None), &sent).await.unwrap_err();
+            let refusal = authenticate(&sessions, &peer(None), &sent).await.unwrap_err();
             assert!(refusal.code == 1045 && !refusal.message.contains(&token[..20]), "{refusal}");
         }
     }
@@ -241,7 +237,7 @@ mod tests {
     async fn a_cluster_without_accounts_ignores_credentials() {
         let (_, sessions) = Fake::sessions(1);
         for sent in [HeaderMap::new(), headers("Bearer x"), basic("ada:x"), headers("Digest x")] {
-            let login = log_in(&sessions, &peer(Some("ada")), &sent).await.unwrap();
+            let login = authenticate(&sessions, &peer(Some("ada")), &sent).await.unwrap();
             assert_eq!(login.caller.name, "root");
         }
     }
@@ -251,7 +247,7 @@ mod tests {
         let (fake, sessions) = Fake::sessions(1);
         fake.close(&[]);
         let user = async |certificate: Option<&str>, sent: HeaderMap| {
-            let login = log_in(&sessions, &peer(certificate), &sent).await;
+            let login = authenticate(&sessions, &peer(certificate), &sent).await;
             login.map(|login| login.caller.name).map_err(|failure| failure.code)
         };
         assert_eq!(user(None, HeaderMap::new()).await, Err(1045));

@@ -66,7 +66,7 @@ pub(crate) fn root() -> Login {
 pub(crate) fn login(accounts: &Accounts, user: u64) -> Login {
     let caller = accounts.caller(user, None).expect("there is such a user");
     let account = accounts.users()[&user].name.clone();
-    Login { caller, account, token: None, until_us: None, external: None }
+    Login { caller, account, token: None, until_us: None, external: None, provider_token: None }
 }
 
 impl Fake {
@@ -96,7 +96,7 @@ impl Fake {
         };
         let fake = Arc::clone(self);
         let replicated = move || fake.settings.lock().clone().into_iter().collect();
-        let logins = Logins::new(Arc::<Self>::clone(self));
+        let logins = Logins::new(Arc::<Self>::clone(self), 3600);
         Sessions::new(Arc::<Self>::clone(self), logins, settings, replicated)
     }
 

@@ -11,14 +11,14 @@ use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPriv
 use quorate_wire::roles::actor_mark;
 use quorate_wire::{Failure, errors};
 
-use crate::access::{Authenticated, Logins};
+use crate::access::{Login, Logins};
 use crate::state_machine::{Accounts, ROOT_USER};
 use crate::types::{AccountName, Caller, ExternalUser};
 
 /// The user for whom the statements of a session run.
 pub(super) struct Identity {
     /// The login; `None` before the client has authenticated.
-    login: Option<Authenticated>,
+    login: Option<Login>,
     /// The number of the user. `EXECUTE AS` changes it.
     user: u64,
     /// The users that `EXECUTE AS` has chosen, each once, with the caller who first did so.
@@ -53,7 +53,7 @@ impl Identity {
         }
     }
 
-    pub fn new(login: Authenticated, accounts: &Accounts) -> Self {
+    pub fn new(login: Login, accounts: &Accounts) -> Self {
         let (user, caller) = (login.caller.id, login.caller.clone());
         // A user's own roles may change while the session exists, those of a token may not.
         let token = login.token.and_then(|token| accounts.tokens().get(&token));
@@ -255,7 +255,7 @@ impl Identity {
     /// Lets the session continue after a statement that [`closes`](Self::closes) the cluster: its
     /// client knows the password, because it has chosen it.
     pub fn know_password(&mut self) {
-        if let Some(Authenticated { login, .. }) = &mut self.login {
+        if let Some(login) = &mut self.login {
             login.caller.is_anonymous = false;
         }
         self.accounts = None;

@@ -8,7 +8,7 @@ use quorate_sql::SystemPrivilege;
 use quorate_wire::Failure;
 use tokio::time::Instant;
 
-use crate::access::{Authenticated, Login, Logins};
+use crate::access::{Login, Logins};
 use crate::session::credentials::Peer;
 use crate::session::{Consistency, Messages, Sessions, Statement, StatementContext};
 use crate::state_machine::Accounts;
@@ -28,10 +28,10 @@ pub type AllOf = &'static [SystemPrivilege];
 pub(crate) async fn require(
     sessions: &Sessions,
     peer: &Peer,
-    login: Authenticated,
+    login: Login,
     privileges: AllOf,
     call: &str,
-) -> Result<Authenticated, Failure> {
+) -> Result<Login, Failure> {
     let began = std::time::Instant::now();
     let login = with_recent_roles(sessions, login, privileges).await;
     let checked = check_all(&sessions.logins().accounts(), &login.caller, privileges);
@@ -45,11 +45,7 @@ fn check_all(accounts: &Accounts, caller: &Caller, privileges: AllOf) -> Result<
 
 /// Returns the login unchanged if its user has the privileges. Otherwise somebody may have just
 /// granted them through another frontend, so this waits for the newest accounts.
-async fn with_recent_roles(
-    sessions: &Sessions,
-    login: Authenticated,
-    privileges: AllOf,
-) -> Authenticated {
+async fn with_recent_roles(sessions: &Sessions, login: Login, privileges: AllOf) -> Login {
     // A token can be limited to some roles of its user, and does not get new ones. A client without
     // a password may do everything, or nothing once `root` has one.
     let is_final = login.is_by_token() || login.caller.is_anonymous;
@@ -63,7 +59,7 @@ async fn with_recent_roles(
     // Without a leader, the accounts that this frontend knows decide.
     let _ = sessions.backend().execute(context, Statement::Wait).await;
     match sessions.logins().accounts().caller(login.caller.id, None) {
-        Some(caller) => login.with_caller(caller),
+        Some(caller) => Login { caller, ..login },
         None => login,
     }
 }
@@ -77,7 +73,7 @@ async fn with_recent_roles(
 pub(crate) fn while_permitted<T: Send + 'static>(
     messages: Messages<T>,
     logins: &Arc<Logins>,
-    login: Authenticated,
+    login: Login,
     privileges: AllOf,
 ) -> Messages<T> {
     let (logins, mut checked) = (Arc::clone(logins), None);
@@ -115,7 +111,6 @@ mod tests {
     use super::*;
     use crate::session::credentials::fixture::{DB_ADMIN, ETL};
     use crate::session::fake::{self, Fake};
-    use crate::session::{permit, while_allowed};
 
     const REPOSITORY: AllOf = &[SystemPrivilege::Repository];
 
@@ -125,11 +120,11 @@ mod tests {
         fake.close(&[]);
         let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None };
         let without = fake::login(&sessions.logins().accounts(), ETL);
-        let refused = permit(&sessions, &peer, without.clone(), REPOSITORY, "Subscribe").await;
+        let refused = require(&sessions, &peer, without.clone(), REPOSITORY, "Subscribe").await;
         assert!(errors::DENIED.is(&refused.unwrap_err()));
         // The login is older than the grant.
         fake.close(&[DB_ADMIN]);
-        let login = permit(&sessions, &peer, without, REPOSITORY, "Subscribe").await.unwrap();
+        let login = require(&sessions, &peer, without, REPOSITORY, "Subscribe").await.unwrap();
         assert!(login.caller.roles.contains(&DB_ADMIN));
     }
 
@@ -139,7 +134,7 @@ mod tests {
         fake.close(&[DB_ADMIN]);
         let login = fake::login(&sessions.logins().accounts(), ETL);
         let endless = stream::repeat_with(|| Ok(7)).boxed();
-        let mut answer = while_allowed(endless, sessions.logins(), login, REPOSITORY);
+        let mut answer = while_permitted(endless, sessions.logins(), login, REPOSITORY);
         assert_eq!(answer.next().await, Some(Ok(7)));
         assert_eq!(answer.next().await, Some(Ok(7)));
         fake.close(&[]);
@@ -151,7 +146,7 @@ mod tests {
         let (fake, sessions) = Fake::sessions(1);
         let login = sessions.logins().anonymous([127, 0, 0, 1].into()).await.unwrap();
         let endless = stream::repeat_with(|| Ok(7)).boxed();
-        let mut answer = while_allowed(endless, sessions.logins(), login, REPOSITORY);
+        let mut answer = while_permitted(endless, sessions.logins(), login, REPOSITORY);
         assert_eq!(answer.next().await, Some(Ok(7)));
         fake.close(&[]);
         assert!(answer.next().await.unwrap().is_err());

@@ -12,7 +12,7 @@
 //!    `stop` is cancelled and all running requests are answered. `mysql.rs` is the example.
 //! 2. Run statements in a session. [`Sessions::open`] creates one for the client's IP address, and
 //!    refuses addresses that are not trusted. [`Logins`] checks the client's credentials, and
-//!    [`Session::authenticate`] takes the resulting login. Record refusals with
+//!    [`Session::admit`] takes the resulting login. Record refusals with
 //!    [`Audit::login`](super::Audit::login).
 //!
 //!    [`Session::execute`] runs a text. The host first parses it as SQL and runs its own
@@ -54,7 +54,7 @@
 //!    stored format (`docs/internals/formats.md`). It also needs a field in
 //!    `host/proto/cluster.proto`.
 //!
-//! [`Session::authenticate`]: crate::session::Session::authenticate
+//! [`Session::admit`]: crate::session::Session::admit
 //! [`Session::execute`]: crate::session::Session::execute
 //! [`Session::execute_bytes`]: crate::session::Session::execute_bytes
 //! [`Session::execute_http`]: crate::session::Session::execute_http

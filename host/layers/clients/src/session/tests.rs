@@ -24,7 +24,7 @@ const STRANGER: IpAddr = IpAddr::V4(Ipv4Addr::new(203, 0, 113, 9));
 fn session() -> (Arc<Fake>, Arc<Sessions>, Session) {
     let (fake, sessions) = Fake::sessions(10);
     let mut session = sessions.open(CLIENT).unwrap();
-    session.authenticate(root());
+    session.admit(root());
     (fake, sessions, session)
 }
 
@@ -301,7 +301,7 @@ async fn global_variables_reach_the_new_sessions_of_all_frontends() {
     // A frontend that was restarted is also a new one.
     for frontend in [sessions, fake.frontend(9)] {
         let mut other = frontend.open(CLIENT).unwrap();
-        other.authenticate(root());
+        other.admit(root());
         for (name, value) in [("query_timeout", "7"), ("wait_timeout", "8")] {
             assert_eq!(shown(&mut other, name).await, value);
             let global = format!("SHOW GLOBAL VARIABLES LIKE '{name}'");
@@ -476,7 +476,7 @@ async fn the_current_database_is_the_modules_word() {
     assert_eq!(session.take_changes().database.as_deref(), Some("default_catalog.d1"));
     session.execute("WRITE").await.unwrap();
     assert_eq!(fake.last().database.as_deref(), Some("default_catalog.d1"));
-    session.authenticate(root());
+    session.admit(root());
     assert_eq!(session.database, None);
 }
 
@@ -498,6 +498,6 @@ async fn the_current_catalog_is_that_of_the_current_database() {
         assert_eq!(shown(&mut session, "catalog").await, catalog, "{sql}");
     }
     session.use_database("lake.d").await.unwrap();
-    session.authenticate(root());
+    session.admit(root());
     assert_eq!(shown(&mut session, "catalog").await, "default_catalog");
 }

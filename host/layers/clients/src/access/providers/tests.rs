@@ -24,10 +24,7 @@ async fn a_token_gives_the_roles_of_its_groups_to_a_user_without_an_account() {
     assert!(site.logins.issue(&login).await.is_err(), "it gets no token that outlives its own");
 
     let again = site.log_in(json!({ "sub": "root", "groups": "other" })).await.unwrap();
-    assert_eq!(
-        (again.login.caller.id, again.login.caller.roles),
-        (login.caller.id, vec![PUBLIC, ID])
-    );
+    assert_eq!((again.caller.id, again.caller.roles), (login.caller.id, vec![PUBLIC, ID]));
     assert_ne!(site.log_in(json!({})).await.unwrap().caller.id, login.caller.id);
     assert_eq!(site.provider.fetches.load(Relaxed), 1);
 }

@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value as JsonValue, json};
 use tokio::time::{Instant, timeout};
 
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::http::Services;
 use crate::query::Held;
 use crate::session::credentials::{Credentials, Peer, authenticate};
@@ -118,7 +118,7 @@ pub(super) fn parsed<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
 pub(super) fn open(
     sessions: &Arc<Sessions>,
     peer: &Peer,
-    login: Authenticated,
+    login: Login,
 ) -> Result<Session, Failure> {
     let mut session = sessions.open(peer.address)?;
     session.admit(login);
@@ -143,7 +143,7 @@ struct Asked {
 pub(super) async fn statement(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     body: Body,
 ) -> Response {
     let sessions = services.sessions();
@@ -153,7 +153,7 @@ pub(super) async fn statement(
 async fn run(
     sessions: &Arc<Sessions>,
     peer: &Peer,
-    login: Authenticated,
+    login: Login,
     body: Body,
 ) -> Result<Vec<u8>, Failure> {
     let mut session = open(sessions, peer, login)?;
@@ -257,7 +257,7 @@ pub(super) struct Upload {
 pub(super) async fn install(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     Query(upload): Query<Upload>,
     body: Body,
 ) -> Response {
@@ -267,7 +267,7 @@ pub(super) async fn install(
 async fn installed(
     services: &dyn FrontendServices,
     peer: &Peer,
-    login: Authenticated,
+    login: Login,
     upload: Upload,
     body: Body,
 ) -> Result<Vec<u8>, Failure> {

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::calls::answer;
 use super::{description, lake};
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::http::Services;
 use crate::session::credentials::Peer;
 use crate::session::{ActiveModule, Sessions};
@@ -24,7 +24,7 @@ use crate::types::Caller;
 /// among them.
 pub(super) async fn list(
     State(services): Services,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
 ) -> Json<Value> {
     let active = services.sessions().backend().active_modules(&login.caller);
     let listed = active.iter().filter(|it| it.refusal.is_none() && !lake::is_catalog(it));
@@ -60,7 +60,7 @@ pub(super) struct ModuleChoice {
 pub(super) async fn describe(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     Query(choice): Query<ModuleChoice>,
 ) -> Response {
     let (sessions, began) = (services.sessions(), Instant::now());

@@ -117,7 +117,7 @@ async fn take(
     let refused = |failure: &Failure| sessions.audit().login(peer.address, "", Err(failure));
     let exchanged = logins.providers().exchange(name, grant, peer.address).await;
     let (token, refresh) = exchanged.inspect_err(refused)?;
-    let login = logins.admit_token(&token, peer.address).await.inspect_err(refused)?;
+    let login = logins.with_token(&token, peer.address).await.inspect_err(refused)?;
     sessions.audit().login(peer.address, &login.caller.name, Ok(&login));
     Ok(json!({
         "token": token,

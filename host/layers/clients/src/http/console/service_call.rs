@@ -15,7 +15,7 @@ use serde_json::json;
 
 use super::calls::{answer, invalid, open, receive};
 use super::modules;
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::http::Services;
 use crate::query::Held;
 use crate::session::credentials::Peer;
@@ -35,7 +35,7 @@ pub(super) struct CallName {
 pub(super) async fn call(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     Query(name): Query<CallName>,
     headers: HeaderMap,
     body: Body,
@@ -47,7 +47,7 @@ pub(super) async fn call(
 async fn run(
     sessions: &Arc<Sessions>,
     peer: &Peer,
-    login: Authenticated,
+    login: Login,
     name: &CallName,
     headers: &HeaderMap,
     body: Body,

@@ -14,7 +14,7 @@ use quorate_wire::{Failure, HttpRequest};
 
 use super::calls::{answer, invalid, open, receive};
 use super::modules::{self, ModuleChoice};
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::http::Services;
 use crate::session::credentials::Peer;
 use crate::session::web::EVENT_STREAM_HEADERS;
@@ -23,7 +23,7 @@ use crate::session::{FrontendServices, PACKET_BYTES_MAX, WATCH_PATH, WatchAnswer
 pub(super) async fn watch(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     Query(choice): Query<ModuleChoice>,
     body: Body,
 ) -> Response {
@@ -40,7 +40,7 @@ pub(super) async fn watch(
 async fn run(
     services: &dyn FrontendServices,
     peer: &Peer,
-    login: Authenticated,
+    login: Login,
     module: &str,
     body: Body,
 ) -> Result<WatchAnswer, Failure> {

@@ -17,7 +17,7 @@ use quorate_sql::AuthMethod;
 use quorate_wire::{Failure, errors};
 
 use super::{Connection, End, HANDSHAKE_TIMEOUT};
-use crate::access::{Attempt, Authenticated, Logins, Scramble, is_external_name};
+use crate::access::{Attempt, Login, Logins, Scramble, is_external_name};
 use crate::mysql::handshake;
 
 /// The first byte of a packet with further data of `caching_sha2_password`.
@@ -36,7 +36,7 @@ impl Connection {
         &mut self,
         user: &str,
         mut answer: Option<Vec<u8>>,
-    ) -> Result<Authenticated, End> {
+    ) -> Result<Login, End> {
         let logins = Arc::clone(self.session.sessions().logins());
         if is_external_name(user) {
             return self.log_in_external(&logins, user).await;
@@ -45,11 +45,7 @@ impl Connection {
         let attempt = begun.map_err(End::Farewell)?;
         // A client with neither name nor secret has no token to ask for.
         if user.is_empty() && answer.as_ref().is_some_and(Vec::is_empty) {
-            return attempt
-                .with_password(b"")
-                .await
-                .map(Authenticated::plain)
-                .map_err(End::Farewell);
+            return attempt.with_password(b"").await.map_err(End::Farewell);
         }
         let mut can_switch = self.capabilities.contains(CapabilityFlags::CLIENT_PLUGIN_AUTH);
         loop {
@@ -80,7 +76,7 @@ impl Connection {
     }
 
     /// Lets the user of an identity provider log in, with its token as the password.
-    async fn log_in_external(&mut self, logins: &Logins, user: &str) -> Result<Authenticated, End> {
+    async fn log_in_external(&mut self, logins: &Logins, user: &str) -> Result<Login, End> {
         let method = AuthMethod::CachingSha2Password;
         if !self.channel.is_encrypted() {
             let message = "The token of an identity provider is accepted over TLS only. Switch it \
@@ -98,7 +94,7 @@ impl Connection {
         }
         let token = data[..].split(|byte| *byte == 0).next().unwrap_or_default();
         let token = String::from_utf8_lossy(token);
-        logins.admit_named_token(user, &token, self.peer).await.map_err(End::Farewell)
+        logins.with_named_token(user, &token, self.peer).await.map_err(End::Farewell)
     }
 
     async fn check_answer(
@@ -106,10 +102,10 @@ impl Connection {
         logins: &Logins,
         attempt: &Attempt<'_>,
         answer: &[u8],
-    ) -> Result<Authenticated, Failure> {
+    ) -> Result<Login, Failure> {
         match answer {
             [] => self.without_password(logins, attempt).await,
-            answer => attempt.with_answer(self.scramble, answer).await.map(Authenticated::plain),
+            answer => attempt.with_answer(self.scramble, answer).await,
         }
     }
 
@@ -118,12 +114,12 @@ impl Connection {
         &mut self,
         logins: &Logins,
         attempt: &Attempt<'_>,
-    ) -> Result<Authenticated, Failure> {
+    ) -> Result<Login, Failure> {
         let user = attempt.user();
         let certificate = self.channel.certificate();
         match certificate.is_some_and(|certificate| certificate.user() == Some(user)) {
-            true => logins.with_certificate(user, self.peer).await.map(Authenticated::plain),
-            false => attempt.with_password(b"").await.map(Authenticated::plain),
+            true => logins.with_certificate(user, self.peer).await,
+            false => attempt.with_password(b"").await,
         }
     }
 
@@ -132,7 +128,7 @@ impl Connection {
         &mut self,
         logins: &Logins,
         attempt: &Attempt<'_>,
-    ) -> Result<Result<Authenticated, Failure>, End> {
+    ) -> Result<Result<Login, Failure>, End> {
         let scramble = Scramble::random();
         let answer = self.switch(AuthMethod::CachingSha2Password, scramble).await?;
         if matches!(answer[..], [] | [0]) {
@@ -140,16 +136,16 @@ impl Connection {
         }
         if let Some(login) = attempt.with_known_password(&scramble, &answer) {
             self.channel.put(|out| out.extend([MORE_DATA, ACCEPTED]));
-            return Ok(Ok(Authenticated::plain(login)));
+            return Ok(Ok(login));
         }
         self.channel.put(|out| out.extend([MORE_DATA, PASSWORD_REQUEST]));
         let mut data = self.ask().await?;
         if self.channel.is_encrypted() {
             let password = data[..].split(|byte| *byte == 0).next().unwrap_or_default();
             if attempt.user().is_empty() {
-                return Ok(logins.admit_token(&String::from_utf8_lossy(password), self.peer).await);
+                return Ok(logins.with_token(&String::from_utf8_lossy(password), self.peer).await);
             }
-            return Ok(attempt.with_password(password).await.map(Authenticated::plain));
+            return Ok(attempt.with_password(password).await);
         }
         if data[..] == [KEY_REQUEST] {
             let key = logins.public_key().await.map_err(End::Farewell)?;
@@ -161,10 +157,7 @@ impl Connection {
         }
         let decrypted = logins.decrypt(data.to_vec(), scramble).await.map_err(End::Farewell)?;
         // Data that cannot be decrypted counts as a wrong password.
-        Ok(attempt
-            .with_password(&decrypted.unwrap_or_else(|| data.to_vec()))
-            .await
-            .map(Authenticated::plain))
+        Ok(attempt.with_password(&decrypted.unwrap_or_else(|| data.to_vec())).await)
     }
 
     /// Asks the client to answer a scramble with this method, and returns the answer.

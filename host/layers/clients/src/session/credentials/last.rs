@@ -10,7 +10,7 @@ use quorate_wire::Failure;
 use subtle::ConstantTimeEq;
 
 use super::{Peer, authenticate};
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::incoming::Caller;
 use crate::session::Sessions;
 use crate::state_machine::Accounts;
@@ -20,7 +20,7 @@ pub struct CheckedClient {
     /// The other side of its connection.
     pub peer: Peer,
     /// Its user.
-    pub login: Authenticated,
+    pub login: Login,
 }
 
 /// The last login of a connection.

@@ -21,7 +21,7 @@ fn jack(roles: &[u64]) -> (Arc<Fake>, Arc<Sessions>, Session) {
     let (fake, sessions) = Fake::sessions(10);
     *fake.accounts.lock() = accounts(roles);
     let mut session = sessions.open(CLIENT).unwrap();
-    session.authenticate(login(&accounts(roles), JACK));
+    session.admit(login(&accounts(roles), JACK));
     (fake, sessions, session)
 }
 
@@ -84,7 +84,7 @@ async fn execute_as_needs_a_privilege_and_does_not_end() {
     let refusal = session.execute("EXECUTE AS root WITH NO REVERT").await.unwrap_err();
     assert!(refusal.message.contains("the IMPERSONATE privilege(s) on USER"), "{refusal}");
     let mut session = sessions.open(CLIENT).unwrap();
-    session.authenticate(root());
+    session.admit(root());
     assert_eq!(code(&mut session, "EXECUTE AS nobody WITH NO REVERT").await, 3523);
     session.execute("EXECUTE AS jack WITH NO REVERT").await.unwrap();
     session.reset();
@@ -98,7 +98,7 @@ async fn a_token_for_one_role_cannot_get_others() {
     let (fake, _, mut session) = jack(&[DB_ADMIN, USER_ADMIN]);
     let accounts = Arc::clone(&fake.accounts.lock());
     let caller = accounts.caller(JACK, Some(&[USER_ADMIN])).unwrap();
-    session.authenticate(Login { caller, ..login(&accounts, JACK) });
+    session.admit(Login { caller, ..login(&accounts, JACK) });
     session.execute("SET ROLE ALL").await.unwrap();
     assert_eq!(who(&fake, &mut session).await[1], "user_admin");
     for sql in [
@@ -117,13 +117,13 @@ async fn a_token_for_one_role_cannot_get_others() {
 async fn a_login_token_cannot_be_turned_into_a_longer_access() {
     let (fake, _, mut session) = jack(&[USER_ADMIN]);
     let accounts = Arc::clone(&fake.accounts.lock());
-    session.authenticate(Login { until_us: Some(u64::MAX), ..login(&accounts, JACK) });
+    session.admit(Login { until_us: Some(u64::MAX), ..login(&accounts, JACK) });
     for sql in ["CREATE TOKEN", "SET PASSWORD = PASSWORD('x')", "ALTER USER jack IDENTIFIED BY 'x'"]
     {
         assert_eq!(code(&mut session, sql).await, 5203, "{sql}");
     }
     session.execute("WRITE").await.unwrap();
-    session.authenticate(Login { until_us: Some(1), ..login(&accounts, JACK) });
+    session.admit(Login { until_us: Some(1), ..login(&accounts, JACK) });
     assert_eq!(code(&mut session, "WRITE").await, 1045);
     assert!(session.is_released());
 }
@@ -137,7 +137,7 @@ async fn sessions_without_a_password_end_when_root_has_one_except_that_which_cho
         let (sessions, login) = (Arc::clone(&sessions), login.clone());
         async move {
             let mut session = sessions.open(CLIENT).unwrap();
-            session.authenticate(login);
+            session.admit(login);
             session.execute(first).await.unwrap();
             session
         }
@@ -170,7 +170,7 @@ async fn a_token_for_all_roles_of_its_user_does_not_get_later_ones() {
     let with_token =
         |roles: &[u64]| Arc::new(Accounts::clone(&accounts(roles)).with_token(101, token.clone()));
     *fake.accounts.lock() = with_token(&[USER_ADMIN]);
-    session.authenticate(Login { token: Some(101), ..login(&accounts(&[USER_ADMIN]), JACK) });
+    session.admit(Login { token: Some(101), ..login(&accounts(&[USER_ADMIN]), JACK) });
     *fake.accounts.lock() = with_token(&[DB_ADMIN, USER_ADMIN]);
     assert_eq!(who(&fake, &mut session).await[1], "user_admin");
     session.execute("SET ROLE ALL").await.unwrap();
@@ -181,7 +181,7 @@ async fn a_token_for_all_roles_of_its_user_does_not_get_later_ones() {
 async fn users_see_and_end_their_own_sessions_only() {
     let (_, sessions, mut session) = jack(&[USER_ADMIN]);
     let mut other = sessions.open(CLIENT).unwrap();
-    other.authenticate(root());
+    other.admit(root());
     assert_eq!(rows(&mut session, "SHOW PROCESSLIST").await.len(), 1);
     assert_eq!(rows(&mut other, "SHOW PROCESSLIST").await.len(), 2);
     assert_eq!(code(&mut session, &format!("KILL {}", other.id())).await, 1094);
@@ -226,7 +226,7 @@ async fn the_audit_log_has_logins_refusals_and_statements_without_passwords() {
     audit.login(REMOTE, "jack", Err(&refusal));
     audit.login(REMOTE, "root", Ok(&root()));
     let mut session = sessions.open(REMOTE).unwrap();
-    session.authenticate(root());
+    session.admit(root());
     session.execute("WRITE").await.unwrap();
     session.execute("CREATE USER jill IDENTIFIED BY 'hunter2'").await.unwrap();
     session.execute("CREATE USER jill IDENTIFIED 'hunter2").await.unwrap_err();
@@ -256,12 +256,13 @@ async fn the_session_of_an_external_user_follows_its_groups_and_ends_with_its_in
     let user = ExternalUser { integration: 100, subject, name, groups };
     let (fake, _, mut session) = jack(&[]);
     *fake.accounts.lock() = with(&[]);
-    session.authenticate(Login {
+    session.admit(Login {
         caller: with(&[]).external_caller(&user, None).unwrap(),
         account: AccountName { name: user.name.clone(), host: "%".into() },
         token: None,
         until_us: Some(u64::MAX),
         external: Some(Arc::new(user)),
+        provider_token: None,
     });
     assert_eq!(who(&fake, &mut session).await, ["'company:root'@'%'", "NONE"]);
     *fake.accounts.lock() = with(&[DB_ADMIN, USER_ADMIN]);

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::site::{ADDRESS, ID, Key, NOW, Site};
-use crate::access::Authenticated;
+use crate::access::Login;
 
 /// Starts a provider that also has a client for the console.
 async fn with_console() -> Site {
@@ -20,7 +20,7 @@ async fn answer(site: &Site, typ: &str, claims: &Value) -> String {
     login.map_or_else(|refusal| refusal.message, |login| login.caller.name)
 }
 
-fn ending(site: &Site, login: &Authenticated) -> Option<String> {
+fn ending(site: &Site, login: &Login) -> Option<String> {
     site.logins.confirm(login, &site.logins.accounts()).err().map(|failure| failure.message)
 }
 
@@ -206,16 +206,15 @@ async fn a_session_has_a_longest_time() {
         let login = site.log_in(json!({ "exp": 1e11 })).await.unwrap();
         assert_eq!(login.until_us, Some((NOW + seconds) * 1_000_000));
         let mut over = login;
-        over.login.until_us = Some(NOW * 1_000_000);
+        over.until_us = Some(NOW * 1_000_000);
         assert!(ending(&site, &over).unwrap().contains("quorate.session_seconds"));
     }
 }
 
 #[tokio::test]
-async fn the_session_of_a_released_login_ends_when_its_token_no_longer_counts() {
+async fn the_session_of_a_login_ends_when_its_token_no_longer_counts() {
     let site = Site::start(&[]).await;
-    let bare = site.logins.with_token(&site.token(json!({})), super::site::ADDRESS).await.unwrap();
-    let login = site.logins.whole(bare);
+    let login = site.log_in(json!({})).await.unwrap();
     assert_eq!(ending(&site, &login), None);
     site.alter(&[("groups_field", "roles")]);
     assert!(ending(&site, &login).unwrap().contains("other groups"));

@@ -18,7 +18,7 @@ use quorate_wire::Failure;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::access::{AccountSource, Authenticated, Logins};
+use crate::access::{AccountSource, Login, Logins};
 use crate::state_machine::{Accounts, DB_ADMIN};
 use crate::types::{ExternalCommand, Integration, Properties, Published};
 
@@ -120,7 +120,13 @@ impl Site {
         let accounts = Accounts::default().with_integration(ID, integration);
         let accounts = accounts.with_group(GROUP, "data-team", &[DB_ADMIN]);
         let source = Arc::new(Source(Mutex::new(Arc::new(accounts))));
-        Self { issuer, provider, key, logins: Logins::new(Arc::<Source>::clone(&source)), source }
+        Self {
+            issuer,
+            provider,
+            key,
+            logins: Logins::new(Arc::<Source>::clone(&source), 3600),
+            source,
+        }
     }
 
     /// Changes properties of the integration.
@@ -133,7 +139,7 @@ impl Site {
 
     /// Returns a frontend that knows only the state.
     pub fn restarted(&self) -> Arc<Logins> {
-        Logins::new(Arc::<Source>::clone(&self.source))
+        Logins::new(Arc::<Source>::clone(&self.source), 3600)
     }
 
     /// Returns valid claims of the user `ada`, with changes.
@@ -148,8 +154,8 @@ impl Site {
         self.key.sign(&self.claims(changes))
     }
 
-    pub async fn log_in(&self, changes: Value) -> Result<Authenticated, Failure> {
-        self.logins.admit_token(&self.token(changes), ADDRESS).await
+    pub async fn log_in(&self, changes: Value) -> Result<Login, Failure> {
+        self.logins.with_token(&self.token(changes), ADDRESS).await
     }
 }
 

@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use super::tables::Table;
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::http::Services;
 use crate::http::console::calls::{answer, failed, invalid, parsed, receive};
 use crate::query::Held;
@@ -49,7 +49,7 @@ pub(super) struct Part {
 pub(super) async fn file(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     Extension(reads): Extension<Arc<Semaphore>>,
     Query(table): Query<Table>,
     Query(part): Query<Part>,
@@ -123,7 +123,7 @@ struct Tested {
 pub(super) async fn test(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     body: Body,
 ) -> Response {
     let sessions = services.sessions();

@@ -7,7 +7,7 @@ use axum::response::Response;
 use quorate_wire::{Failure, HttpRequest, percent_encode};
 use serde::Deserialize;
 
-use crate::access::Authenticated;
+use crate::access::Login;
 use crate::http::Services;
 use crate::http::console::calls::{answer, open};
 use crate::session::credentials::Peer;
@@ -27,7 +27,7 @@ impl Table {
     /// Sends a user's request to the module, for the path of the table that `rest` continues.
     pub(super) async fn get(
         &self,
-        (sessions, peer, login): (&Arc<Sessions>, &Peer, Authenticated),
+        (sessions, peer, login): (&Arc<Sessions>, &Peer, Login),
         rest: &str,
         query: String,
     ) -> Result<HttpReply, Failure> {
@@ -52,7 +52,7 @@ pub(super) struct History {
 pub(super) async fn table(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
+    Extension(login): Extension<Login>,
     Query(asked): Query<Table>,
     Query(history): Query<History>,
 ) -> Response {
