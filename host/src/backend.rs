@@ -4,9 +4,6 @@
 //! decides which LSN a read must wait for. Of all blocking work, only short calls of modules run on
 //! the async threads. [`evaluator`] has threads for longer calls, and everything else runs on
 //! tokio's blocking threads.
-//!
-//! Lines of the program's log name targets in `quorate::server`, because operators select them by
-//! these names in `sys_log_level`.
 
 mod abort;
 mod accounts;

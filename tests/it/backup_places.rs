@@ -15,7 +15,7 @@ pub fn script(frontend: &Frontend, variables: &[(String, String)], text: &str) -
         .env("PATH", "/usr/bin:/bin")
         .env("Q", binary())
         .env("QUORATE_ENDPOINTS", frontend.rpc());
-    command.env(quorate::faults::COMPILED_MODULES, quorate_tests::compiled_modules());
+    command.env(quorate::compile_cache::COMPILED_MODULES, quorate_tests::compiled_modules());
     command.envs(variables.iter().cloned());
     command
 }

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use quorate::faults::COMPILED_MODULES;
+use quorate::compile_cache::COMPILED_MODULES;
 use quorate_tests::application::Application;
 use quorate_tests::{
     Cluster, Ended, Frontend, binary, compiled_modules, eventually, free_dev_ports, lake, modules,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
 
-use quorate::faults::COMPILED_MODULES;
+use quorate::compile_cache::COMPILED_MODULES;
 use quorate_tests::daemon::{Reaper, process_of};
 use quorate_tests::files::sources;
 use quorate_tests::guide::{Block, blocks, like};

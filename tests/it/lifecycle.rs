@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate::faults::COMPILED_MODULES;
+use quorate::compile_cache::COMPILED_MODULES;
 use quorate_tests::files::files;
 use quorate_tests::{Cluster, Ended, Frontend, Output, eventually, modules};
 

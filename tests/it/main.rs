@@ -43,7 +43,6 @@ mod disk_limits;
 mod divergence;
 mod documents;
 mod dump;
-mod earlier_rust;
 mod endurance;
 mod engines;
 mod failover;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use quorate::faults::COMPILED_MODULES;
+use quorate::compile_cache::COMPILED_MODULES;
 use quorate_tests::daemon::Reaper;
 use quorate_tests::files::files;
 use quorate_tests::{

@@ -6,7 +6,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate::faults::COMPILED_FOLDER;
+use quorate::compile_cache::COMPILED_FOLDER;
 use quorate_tests::daemon::Reaper;
 use quorate_tests::disk::Disk;
 use quorate_tests::guide::blocks;

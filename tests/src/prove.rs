@@ -33,7 +33,7 @@ pub mod writers;
 
 use std::path::Path;
 
-use quorate::faults::COMPILED_MODULES;
+use quorate::compile_cache::COMPILED_MODULES;
 
 use crate::{Cluster, Frontend, modules};
 pub use proof::Selection;

@@ -33,7 +33,7 @@ const ALL: [Layered; 7] = [
     of_crate(
         "host/layers/machine/src/",
         "logging|compile_cache|faults|types|config|contract|security|proto|documents wasm|storage \
-         state_machine maintenance|earlier_names",
+         state_machine maintenance",
     ),
     of_crate(
         "host/layers/clients/src/",

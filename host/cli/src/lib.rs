@@ -63,16 +63,6 @@ use futures_util::future::LocalBoxFuture;
 #[cfg(feature = "lake")]
 pub use lake::{Inventory, State, Table, clean_up};
 use quorate::config::secrets::Secrets;
-// Programs that depend on the package `quorate` find the server here too.
-pub use quorate::*;
-
-/// The paths of release 0.1.0.
-#[deprecated(note = "these items are at the root of the crate")]
-pub mod cli {
-    #[cfg(feature = "lake")]
-    pub use crate::{Appends, Inventory, State, Table, clean_up};
-    pub use crate::{Conversation, main, tls};
-}
 
 #[derive(Parser)]
 #[command(name = "quorate", version = env!("QUORATE_VERSION"), max_term_width = 100)]

@@ -119,10 +119,7 @@ impl Services {
 /// Overrides a frontend's own configuration with the replicated settings.
 pub(crate) fn overlay_settings(config: &DynamicConfig, view: &MachineView) {
     for unusable in config.overlay(&view.settings()) {
-        tracing::warn!(
-            target: "quorate::server::tuning",
-            "{unusable}; this frontend keeps its own value"
-        );
+        tracing::warn!("{unusable}; this frontend keeps its own value");
     }
 }
 

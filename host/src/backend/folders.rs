@@ -27,10 +27,9 @@ pub async fn watch_folders(health: Health) {
     loop {
         match folders(health.cluster()).await {
             Ok(folders) => health.documents().look_for(&folders).await,
-            Err(failure) => tracing::debug!(
-                target: "quorate::server::backend::folders",
-                "cannot list the locations of external files: {failure}"
-            ),
+            Err(failure) => {
+                tracing::debug!("cannot list the locations of external files: {failure}")
+            }
         }
         sleep(INTERVAL).await;
     }

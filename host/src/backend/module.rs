@@ -306,10 +306,7 @@ impl Services {
                 // Every frontend logs the trap, with the module's functions, at the same LSN. Only
                 // this frontend knows the statement.
                 let statement = decide::excerpt(request);
-                tracing::warn!(
-                    target: "quorate::server::backend::module",
-                    lsn = lsn.0, ?rejection, statement, "a command was rejected"
-                );
+                tracing::warn!(lsn = lsn.0, ?rejection, statement, "a command was rejected");
                 let failure = self.rejected(context, rejection, (lsn, payload));
                 let failure = Failure { message: failure.message, ..rejected(request, rejection) };
                 Ok(match rejection {

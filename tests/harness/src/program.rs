@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use quorate::faults;
+use quorate::compile_cache;
 use rustix::process::{Pid, Signal, kill_process};
 
 /// Names another program to run, for example that of `make package`.
@@ -26,12 +26,12 @@ pub fn binary() -> PathBuf {
 }
 
 /// Returns the folder in which frontends share compiled modules. A copy of the program must get it
-/// in the environment variable [`faults::COMPILED_MODULES`].
+/// in the environment variable [`compile_cache::COMPILED_MODULES`].
 ///
 /// # Panics
 /// If the program was not built.
 pub fn compiled_modules() -> PathBuf {
-    binary().with_file_name(faults::COMPILED_FOLDER)
+    binary().with_file_name(compile_cache::COMPILED_FOLDER)
 }
 
 /// Runs `quorate` with these arguments until it ends.

@@ -137,7 +137,7 @@ fn disk_bytes() -> u64 {
 fn make_packages(machines: &Machines) {
     crate::package::make(&machines.packages());
     let mut wheel = Command::new(xtask::workspace().join("xtask/wheel.sh"));
-    wheel.env(quorate::faults::COMPILED_MODULES, quorate_tests::compiled_modules());
+    wheel.env(quorate::compile_cache::COMPILED_MODULES, quorate_tests::compiled_modules());
     Ended::of(wheel.arg("--draft").arg(binary()).arg(machines.packages())).expect(0, &[".whl"]);
 }
 

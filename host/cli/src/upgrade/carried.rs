@@ -13,7 +13,7 @@ pub const MIGRATES_FROM: Range<u32> = 1..SCHEMA;
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use quorate::faults::COMPILED_FOLDER;
+    use quorate::compile_cache::COMPILED_FOLDER;
     use quorate::wasm::{Runtime, RuntimeOptions};
 
     use super::*;

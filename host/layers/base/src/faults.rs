@@ -10,9 +10,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use rustix::process::{Signal, getpid, kill_process};
 
-// Earlier releases have these items here.
-pub use crate::compile_cache::{COMPILED_FOLDER, COMPILED_MODULES, fetch_compiled, share_compiled};
-
 const ENABLED: bool = cfg!(feature = "fault-injection");
 
 /// The environment variable that names one of [`CRASH_POINTS`]. The process kills itself with

@@ -1,8 +1,7 @@
 //! The lowest layers of the host: its types and their bytes, the configuration, TLS, the messages
 //! of gRPC, and connections to and from outside.
 //!
-//! This crate is internal: programs reach its items only through the library `quorate`, and any
-//! release may change the others. It may use no other layer.
+//! This crate may use no other layer.
 
 #![warn(missing_docs)]
 

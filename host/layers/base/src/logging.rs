@@ -1,6 +1,6 @@
 //! The macros with which the layers write to the program's log.
 //!
-//! They are those of `tracing`, but the target of a line is the released path of its module, such
+//! They are those of `tracing`, but the target of a line is its module's path in `quorate`, such
 //! as `quorate::raft::proposer`. So filters like `quorate::raft=debug` do not depend on the crates.
 
 pub use tracing;
@@ -86,6 +86,6 @@ pub fn cost(step: &'static str) {
 }
 
 #[test]
-fn the_target_of_a_line_is_the_released_path_of_its_module() {
+fn the_target_of_a_line_is_the_path_of_its_module_in_quorate() {
     assert_eq!(log_target!(), "quorate::logging");
 }

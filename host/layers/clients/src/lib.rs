@@ -1,8 +1,7 @@
 //! Logins, sessions, and the servers for MySQL, gRPC, HTTP and REST clients.
 //!
-//! This crate is internal: programs reach its items only through the library `quorate`, and any
-//! release may change the others. It may use `quorate-base`, `quorate-cluster`,
-//! `quorate-documents`, `quorate-machine`, `quorate-query`, `quorate-raft` and `quorate-storage`.
+//! This crate may use `quorate-base`, `quorate-cluster`, `quorate-documents`, `quorate-machine`,
+//! `quorate-query`, `quorate-raft` and `quorate-storage`.
 
 #![warn(missing_docs)]
 

@@ -1,8 +1,7 @@
 //! The tasks that act for the whole cluster: its members, its modules and its health.
 //!
-//! This crate is internal: programs reach its items only through the library `quorate`, and any
-//! release may change the others. It may use `quorate-base`, `quorate-documents`,
-//! `quorate-machine`, `quorate-raft` and `quorate-storage`.
+//! This crate may use `quorate-base`, `quorate-documents`, `quorate-machine`, `quorate-raft` and
+//! `quorate-storage`.
 
 #![warn(missing_docs)]
 

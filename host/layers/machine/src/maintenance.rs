@@ -28,7 +28,6 @@ pub mod shadow;
 mod thread;
 
 pub use catch_up::catch_up;
-pub use catch_up::catch_up_marked;
 pub use error::MaintenanceError;
 pub use recovery::{
     RebuildOptions, Rebuilt, Recovery, RecoveryOptions, StartedGeneration, Survey, rebuild,

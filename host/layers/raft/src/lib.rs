@@ -1,7 +1,6 @@
 //! Consensus: openraft with its network, the proposer, reads, and the committed log feed.
 //!
-//! This crate is internal: programs reach its items only through the library `quorate`, and any
-//! release may change the others. It may use `quorate-base` and `quorate-storage`.
+//! This crate may use `quorate-base` and `quorate-storage`.
 
 #![warn(missing_docs)]
 

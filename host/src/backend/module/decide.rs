@@ -294,8 +294,8 @@ impl Services {
                 let mut written = match Box::pin(self.write(context, &writing, begun)).await {
                     Err(failure) if may_fail => {
                         tracing::warn!(
-                            target: "quorate::server::backend::module::decide",
-                            "an answer names a file that is not written: {}", failure.message
+                            "an answer names a file that is not written: {}",
+                            failure.message
                         );
                         Default::default()
                     }
@@ -318,10 +318,7 @@ impl Services {
             Err(ReadError::Failure(refusal)) => return Err(refusal),
             Err(ref error @ ReadError::Trap(ref why)) => {
                 let statement = excerpt(request);
-                tracing::warn!(
-                    target: "quorate::server::backend::module::decide",
-                    lsn, statement, "a statement trapped: {why}"
-                );
+                tracing::warn!(lsn, statement, "a statement trapped: {why}");
                 let failure = lasting(request, self.unevaluated(context, error));
                 return Err(self.aborted(context, request, failure));
             }
@@ -443,7 +440,6 @@ impl Services {
         let deadline = Instant::now() + FAILURE_TIMEOUT;
         evaluator.run(Caller::HOST.id, deadline, rendering).await.unwrap_or_else(|error| {
             tracing::warn!(
-                target: "quorate::server::backend::module::decide",
                 %error, "the module cannot answer a failed HTTP request"
             );
             None

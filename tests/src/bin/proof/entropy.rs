@@ -33,7 +33,7 @@ pub fn replace() {
     // Loading a compiled module draws other numbers than compiling it. So the history of a seed
     // would depend on the files that other tests have shared.
     // SAFETY: no other thread reads the environment yet.
-    unsafe { std::env::set_var(quorate::faults::COMPILED_MODULES, "") };
+    unsafe { std::env::set_var(quorate::compile_cache::COMPILED_MODULES, "") };
     IS_REPLACED.store(true, Ordering::Relaxed);
 }
 

@@ -1,9 +1,9 @@
 //! Follows one request of a client: its id, its operation, and the time of each stage.
 //!
 //! A server runs the future of a request in the [scope](Trace::scope) of a [`Trace`]. The trace is
-//! a local value of that future, because the released [`StatementContext`](super::StatementContext)
-//! cannot carry it to the backend. Work outside of a scope, such as a background task, is not
-//! measured. A request is counted when its trace is dropped, so also if its client has given up.
+//! a local value of that future, so that each layer can time its stages. Work outside of a scope,
+//! such as a background task, is not measured. A request is counted when its trace is dropped, so
+//! also if its client has given up.
 
 mod id;
 mod tally;

@@ -18,7 +18,7 @@ mod guest;
 pub(crate) use guest::guest_with;
 
 use super::{EntryContext, Module, ReadCall, Runtime, RuntimeOptions};
-use crate::faults;
+use crate::compile_cache;
 use crate::types::{Caller, Cancel, Lsn, Pairs, Range, Scan, View, ViewError};
 
 /// A view of a map that returns pages of at most `page_rows`.
@@ -99,7 +99,7 @@ pub(super) fn runtime() -> Runtime {
 pub(crate) fn compiled_modules() -> PathBuf {
     let test = std::env::current_exe().unwrap();
     // Tests are in `build/PACKAGE/HASH/out` beside the program.
-    let folder = test.ancestors().nth(5).unwrap().join(faults::COMPILED_FOLDER);
+    let folder = test.ancestors().nth(5).unwrap().join(compile_cache::COMPILED_FOLDER);
     std::fs::create_dir_all(&folder).unwrap();
     folder
 }
