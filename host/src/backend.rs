@@ -82,8 +82,20 @@ pub struct Services {
     sessions: Arc<OnceLock<Weak<Sessions>>>,
     /// The file of the module inside the program, if it has one.
     builtin: Option<Bytes>,
-    /// Gets past poisoned commands; none without the log.
-    aborts: Option<Aborts>,
+    /// Gets past poisoned commands.
+    aborts: Aborts,
+}
+
+/// The fields of [`Services`] that the assembly of a frontend supplies.
+pub(crate) struct ServiceParts {
+    pub health: Health,
+    pub operations: Operations,
+    pub aborts: Aborts,
+    pub shadows: Option<Shadows>,
+    pub memory: Arc<Memory>,
+    pub documents: Documents,
+    pub providers: Arc<Providers>,
+    pub builtin: Option<Bytes>,
 }
 
 impl Services {
@@ -92,14 +104,17 @@ impl Services {
     ///
     /// # Errors
     /// If the system cannot create threads.
-    pub fn new(
-        health: Health,
-        operations: Operations,
-        shadows: Option<Shadows>,
-        memory: Arc<Memory>,
-        documents: Documents,
-        providers: Arc<Providers>,
-    ) -> std::io::Result<Self> {
+    pub(crate) fn new(parts: ServiceParts) -> std::io::Result<Self> {
+        let ServiceParts {
+            health,
+            operations,
+            aborts,
+            shadows,
+            memory,
+            documents,
+            providers,
+            builtin,
+        } = parts;
         let cluster = health.cluster().clone();
         let evaluator =
             Arc::new(evaluator::Evaluator::start(cluster.environment().execution_mode)?);
@@ -123,17 +138,9 @@ impl Services {
             free_paths: module::FreePaths::default(),
             providers,
             sessions: Arc::default(),
-            builtin: None,
-            aborts: None,
+            builtin,
+            aborts,
         })
-    }
-
-    pub(crate) fn with_builtin(self, builtin: Option<Bytes>) -> Self {
-        Self { builtin, ..self }
-    }
-
-    pub(crate) fn with_aborts(self, aborts: Aborts) -> Self {
-        Self { aborts: Some(aborts), ..self }
     }
 
     /// Returns the place for the sessions whose statements `SHOW PROC` lists.

@@ -1,8 +1,8 @@
 //! Quorate: a replicated state machine whose rules are a WebAssembly module.
 //!
 //! This library is the server. It contains no module: the program in `cli` supplies the first one.
-//! It assembles a frontend from the crates in `layers`, whose modules it exports for the program and
-//! the tests. No Rust path here is promised to other programs.
+//! It assembles a frontend from the crates in `layers`, whose modules it exports for the program
+//! and the tests. No Rust path here is promised to other programs.
 
 #![warn(missing_docs)]
 

@@ -169,7 +169,7 @@ async fn serve(
         // `stop` first.
         biased;
         () = stops.stop.cancelled() => return Ok(()),
-        started = Frontend::start_telling(options, stops.stop.clone(), &notes).boxed_local() => {
+        started = Frontend::start(options, stops.stop.clone(), &notes).boxed_local() => {
             started.map_err(|error| restart::after_start_error(error, &config))?
         }
         () = starter.relay(waits) => return Ok(()),

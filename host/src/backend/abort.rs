@@ -26,11 +26,10 @@ impl Services {
         context: StatementContext,
         statement: AbortStatement,
     ) -> Result<Answer, Failure> {
-        let aborts = self.aborts.as_ref().ok_or_else(|| refused("there is no log".to_owned()))?;
         let Blocked { command, aborts: earlier_aborts, .. } =
             self.blocked_at(Lsn(statement.lsn))?;
 
-        let entry = aborts.entry(command.lsn).await.map_err(refused)?;
+        let entry = self.aborts.entry(command.lsn).await.map_err(refused)?;
         let entry = entry.ok_or_else(|| refused(format!("the log has no LSN {}", command.lsn)))?;
         let culprit = self.cluster.machine().view().culprit(&entry, command.index);
         let replacement = match (statement.remedy, &culprit.active) {
@@ -44,7 +43,7 @@ impl Services {
 
         let operator = context.caller.clone();
         let abort = Abort { command, earlier_aborts, operator, replacement };
-        aborts.abort(&abort, statement.force, context.deadline).await?;
+        self.aborts.abort(&abort, statement.force, context.deadline).await?;
         self.until_tried(&abort, context.deadline).await;
 
         let (view, mut reply) = (self.cluster.machine().view(), Reply::affected(1));
@@ -101,7 +100,7 @@ impl Services {
                 let planned = blocking(&self.cluster, move || {
                     let wanted = RollbackModule { name: Some(name), ..RollbackModule::default() };
                     let order = Order::rollback(&view, &wanted)?;
-                    let plan = view.plan_at(order.place(), &order.request)?;
+                    let plan = view.plan(order.place(), &order.request)?;
                     plan.refusal.map_or_else(|| Ok(order.command()), Err)
                 });
                 planned.await.map_err(|failure| without_remedy(&failure.message))?

@@ -319,7 +319,7 @@ fn jobs(view: &MachineView) -> Result<Rows, Failure> {
     ];
     let mut all = Vec::new();
     for active in view.active_modules() {
-        let jobs = view.jobs_of(active, JOBS_MAX).map_err(unreadable)?;
+        let jobs = view.jobs(active, JOBS_MAX).map_err(unreadable)?;
         all.extend(jobs.into_iter().map(|job| (job, active.name())));
     }
     all.sort_by_key(|(job, _)| job.id.due_us);

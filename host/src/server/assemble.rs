@@ -17,7 +17,7 @@ use super::space::DiskSpace;
 use super::tasks::{TaskParts, Tasks};
 use super::{Services, SetLogLevel, StartError, engine};
 use crate::access::Logins;
-use crate::backend::overlay_settings;
+use crate::backend::{ServiceParts, overlay_settings};
 use crate::cluster::aborts::{self, Aborts};
 use crate::cluster::copies::Copies;
 use crate::cluster::health::commits::CommitTimeline;
@@ -76,9 +76,12 @@ pub struct Parts {
     /// Addresses that this start was given with `--helper`.
     pub helpers: Vec<String>,
     /// The file of the first module, which a founder installs.
-    pub first_module: bytes::Bytes,
-    /// The digest of the module inside the program, if it has one.
-    pub builtin: Option<ModuleDigest>,
+    pub first_module: Bytes,
+    /// The file of the module inside the program, if it has one.
+    pub builtin: Option<Bytes>,
+    /// Notes the command that is being applied, so that the next start knows which one has ended
+    /// the process. It needs a data directory.
+    pub crash_marker: Option<Arc<CrashMarker>>,
     /// Sets the filter of the program's log, if that can be changed.
     pub set_log_level: Option<SetLogLevel>,
     /// The audit log.
@@ -170,17 +173,8 @@ impl Assembly {
 
     fn kill(&self) -> KillConnection {
         let sessions = Arc::clone(&self.sessions);
-        Arc::new(move |ConnectionId(id), target, owner| sessions.kill_of(owner, id.into(), target))
+        Arc::new(move |ConnectionId(id), target, owner| sessions.kill(owner, id.into(), target))
     }
-}
-
-/// Opens the state, starts the Raft node and connects all parts. Entries that the log knows to be
-/// committed are applied when this returns.
-///
-/// # Errors
-/// A state that cannot be used, or a Raft node that does not start.
-pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
-    assemble_with(parts, None, None).await
 }
 
 /// Returns the addresses of the other members, as long as the registry has no frontend.
@@ -191,15 +185,14 @@ fn unregistered(cluster: &Cluster, members: &[(NodeId, String)]) -> Vec<String> 
 }
 
 /// Opens a state that this frontend may use.
-fn open_machine(
-    parts: &Parts,
-    crash_marker: Option<&Arc<CrashMarker>>,
-) -> Result<(Machine, Applier), StartError> {
+fn open_machine(parts: &Parts) -> Result<(Machine, Applier), StartError> {
     let (machine, applier) = Machine::open(Arc::clone(&parts.state), parts.runtime.clone())?;
     if let Some(reason) = machine.quarantine() {
         return Err(StartError::Quarantine(reason));
     }
-    machine.close_gate(crash_marker).map_err(|error| OpenError::from(LoadError::from(error)))?;
+    machine
+        .close_gate(parts.crash_marker.as_ref())
+        .map_err(|error| OpenError::from(LoadError::from(error)))?;
 
     let config = &parts.environment.config;
     overlay_settings(config, &machine.view());
@@ -219,13 +212,13 @@ fn documents_of(cluster: &Cluster, store: Arc<dyn DocumentStore>, start_number: 
         .with_peers(Arc::new(cluster.clone()))
 }
 
-/// Works as [`assemble`], for a program that has the file of a module in it, and a data directory.
-pub(super) async fn assemble_with(
-    parts: Parts,
-    builtin: Option<Bytes>,
-    crash_marker: Option<&Arc<CrashMarker>>,
-) -> Result<Assembly, StartError> {
-    let (machine, applier) = open_machine(&parts, crash_marker)?;
+/// Opens the state, starts the Raft node and connects all parts. Entries that the log knows to be
+/// committed are applied when this returns.
+///
+/// # Errors
+/// A state that cannot be used, or a Raft node that does not start.
+pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
+    let (machine, applier) = open_machine(&parts)?;
     let Parts { identity, frontend, environment, log, snapshots, runtime, decorator, .. } = parts;
     let config = environment.config.get();
 
@@ -262,16 +255,18 @@ pub(super) async fn assemble_with(
     runtime.meter_reads(memory.meters());
     let accounts = Arc::new(AppliedAccounts::new(cluster.clone()));
     let logins = Logins::new(accounts, config.login_token_seconds.get());
-    let services = Services::new(
-        health.clone(),
-        operations.clone(),
+    let services = Services::new(ServiceParts {
+        health: health.clone(),
+        operations: operations.clone(),
+        aborts: aborts.clone(),
         shadows,
-        Arc::clone(&memory),
+        memory: Arc::clone(&memory),
         documents,
-        Arc::clone(logins.providers()),
-    )?;
+        providers: Arc::clone(logins.providers()),
+        builtin: parts.builtin.clone(),
+    })?;
     let (own_sessions, copies) = (services.sessions(), services.copies.clone());
-    let backend = decorator.backend(services.with_builtin(builtin).with_aborts(aborts.clone()));
+    let backend = decorator.backend(services);
     let settings = Settings {
         sessions_max: config.qe_max_connection,
         trusted: config.trusted.clone(),
@@ -298,7 +293,7 @@ pub(super) async fn assemble_with(
         members: parts.members,
         helpers: parts.helpers,
         first_module: parts.first_module,
-        builtin: parts.builtin,
+        builtin: parts.builtin.as_deref().map(ModuleDigest::of),
         set_log_level: parts.set_log_level,
         timeline,
         record,

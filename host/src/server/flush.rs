@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use super::poison::open_crash_marker;
 use super::space::Disk;
 use crate::cluster::Cluster;
-use crate::maintenance::catch_up_marked;
+use crate::maintenance::catch_up;
 use crate::state_machine::CrashMarker;
 use crate::storage::{DataDirectory, Log, StateDirectories};
 use crate::wasm::Runtime;
@@ -39,7 +39,7 @@ pub(super) fn recover_state(
 ) -> Option<Arc<CrashMarker>> {
     let crash_marker = open_crash_marker(directory, log);
     let (state, runtime) = (Arc::clone(state) as _, runtime.clone());
-    let caught_up = catch_up_marked(log, state, runtime, CATCH_UP_TIME, crash_marker.as_ref());
+    let caught_up = catch_up(log, state, runtime, CATCH_UP_TIME, crash_marker.as_ref());
     if let Err(error) = caught_up {
         // The Raft node tries it again, and publishes the reason if it fails too.
         tracing::warn!("cannot apply the committed entries of the log yet: {error}");

@@ -148,13 +148,6 @@ impl FrontendServices for LocalServices {
     fn save_backup(
         &self,
         stale: bool,
-    ) -> BoxFuture<'_, Result<Messages<SaveSnapshotResponse>, Failure>> {
-        self.save_held_backup(stale, None).map(|begun| begun.map(|(parts, _)| parts)).boxed()
-    }
-
-    fn save_held_backup(
-        &self,
-        stale: bool,
         hold: Option<Duration>,
     ) -> BoxFuture<'_, Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure>> {
         backup::begin(&self.backups, stale, hold).boxed()

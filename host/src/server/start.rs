@@ -21,7 +21,7 @@ use self::clients::serve_clients;
 use self::first_module::{builtin, first_module};
 use self::probes::Probes;
 use super::accounts::warn_of_open_access;
-use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble_with};
+use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble};
 use super::backups::Holds;
 use super::client_runtime::ClientRuntime;
 use super::enter::{Entered, pid_file, refuse_second, warn_of_exposure};
@@ -54,7 +54,7 @@ use crate::storage::{
     DataDirectory, DirectorySnapshots, Identity, LOG_BUFFER_BYTES, Log, LogOptions, PidFile,
     RocksLogDevice, RocksStateOptions, STATE_BUFFER_BYTES, Snapshots, StateDirectories, StateError,
 };
-use crate::types::{Frontend as Registered, FrontendKind, ModuleDigest, NodeId, Ports};
+use crate::types::{Frontend as Registered, FrontendKind, NodeId, Ports};
 
 /// The options of a start.
 #[derive(Clone)]
@@ -107,17 +107,13 @@ pub struct Frontend {
 impl Frontend {
     /// Starts a frontend. Returns once it accepts clients; it may not know a leader yet.
     ///
-    /// `stop` cancels a start that waits to join a cluster.
+    /// `stop` cancels a start that waits to join a cluster. `tell` gets a sentence about each
+    /// lasting step, such as the founding of a cluster. The step stays in force if the start fails
+    /// afterwards.
     ///
     /// # Errors
     /// The reason why it cannot start. A failed first start leaves no files behind.
-    pub async fn start(options: StartOptions, stop: CancellationToken) -> Result<Self, StartError> {
-        Self::start_telling(options, stop, &|_| {}).await
-    }
-
-    /// Works as [`start`](Self::start), and calls `tell` with a sentence about each lasting step,
-    /// such as the founding of a cluster. The step stays in force if the start fails afterwards.
-    pub async fn start_telling(
+    pub async fn start(
         options: StartOptions,
         stop: CancellationToken,
         tell: &(dyn Fn(&str) + Sync),
@@ -163,12 +159,13 @@ impl Frontend {
             members: directory.members()?,
             helpers,
             first_module,
-            builtin: builtin(&options).map(|file| ModuleDigest::of(&file)),
+            builtin: builtin(&options),
+            crash_marker,
             set_log_level: options.set_log_level.clone(),
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),
         };
-        let assembled = assemble_with(parts, builtin(&options), crash_marker.as_ref()).await;
+        let assembled = assemble(parts).await;
         let assembly = assembled.map_err(|error| cause(error, &log, &state_failure))?;
 
         let stop_peers = CancellationToken::new();

@@ -78,6 +78,5 @@ mod writer;
 
 pub use dice::{Dice, mix};
 pub use mutation::Mutation;
-pub use release::native_kv;
 pub use scenario::Scenario;
 pub use world::World;

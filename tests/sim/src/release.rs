@@ -15,12 +15,6 @@ use super::native::{NativeModule, beside};
 /// for that import before it lets a version replace one that uses a rule.
 const IMPORT: &[u8] = b"\0asm\x0d\0\x01\0\x0a\x1e\x01\0\x19quorate:rules/rules@0.2.2\x05\0";
 
-/// Returns a runtime that has the module `kv` as native code, and the text that stands for its
-/// file.
-pub fn native_kv() -> (Runtime, Bytes) {
-    (Release::runtime(&Arc::default()), Release::First.file())
-}
-
 /// A version of `kv`. The releases of the program itself are simulated in `installed.rs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Release {

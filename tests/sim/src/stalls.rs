@@ -174,7 +174,7 @@ impl World {
                 ack_policy: AckPolicy::One,
                 ..ActivationRequest::new(it.digest(), Some(active))
             };
-            view.plan(&order).is_ok_and(|plan| plan.refusal.is_none())
+            view.plan(None, &order).is_ok_and(|plan| plan.refusal.is_none())
         };
         let all: Vec<_> = Release::ALL.into_iter().filter(can).collect();
         (!all.is_empty()).then(|| *self.context.dice.pick(&all))

@@ -160,7 +160,6 @@ pub enum Defect {
 
 /// A defence that a simulation takes out, to show that its checks find the fault behind it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Repair {
     /// A frontend trusts its clock only as far as a majority agrees.
     AgreedTime,

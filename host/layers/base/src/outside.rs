@@ -30,7 +30,6 @@ const CONDITIONS: [&str; 3] = ["if-none-match", "if-match", "x-goog-if-generatio
 
 /// The CAs whose certificates a client accepts.
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum Trust {
     /// The client trusts the machine's CAs and the listed CAs.
     Machine(Vec<Certificate>),

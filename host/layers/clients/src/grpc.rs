@@ -211,7 +211,7 @@ impl Service for ClientService {
     ) -> Result<Response<Self::SaveSnapshotStream>, Status> {
         let login = self.permit(&*client(&request)?, SAVE, "SaveSnapshot").await?;
         let time = hold_time(&request)?;
-        let begun = self.services.save_held_backup(request.into_inner().stale, time).await;
+        let begun = self.services.save_backup(request.into_inner().stale, time).await;
         let (parts, hold) = begun.map_err(|failure| status(&failure))?;
         let mut response = replies(Ok(self.while_allowed(parts, login, SAVE)))?;
         hold.add_to(response.metadata_mut());

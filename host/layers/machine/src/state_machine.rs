@@ -118,12 +118,12 @@ use requests::Requests;
 pub use requests::{
     CLIENTS_MAX, OUTCOMES_MAX, OUTCOMES_PER_CLIENT_MAX, REPLY_BYTES_KEPT_MAX, kept as remembered,
 };
-pub use rollback::RowPlan;
+pub use rollback::Plan;
 pub use signature::{REQUIRE as REQUIRE_SIGNATURES, SIGNATURE_BYTES_MAX, Signed, TRUSTED_KEYS};
 pub use summary::StateSummary;
 use tokio::sync::watch;
 pub use traps::TrapSite;
-pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
+pub use view::{MachineView, ModuleState, ModuleStatus};
 pub use work::{BYTE_WORK, Spent, WorkKind};
 pub use work::{Tried, UserWork, excess};
 pub use write_watch::{WATCHED_KEYS_MAX, WriteWatch};

@@ -117,8 +117,6 @@ impl Record {
         match hold {
             BackupHold::Needless | BackupHold::Kept(_) => self.held.push(lsn),
             BackupHold::Missing(why) => self.unheld = Some((lsn, line(why, HOLD_REASON_BYTES_MAX))),
-            // The backup is then not known to have a hold.
-            _ => {}
         }
     }
 

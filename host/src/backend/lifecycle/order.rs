@@ -56,7 +56,7 @@ impl Order {
             place = active.place();
         }
         let expected = expected(view, place, wanted.from.as_ref())?;
-        let to = view.previous_at(place).map_err(unreadable)?.ok_or_else(|| {
+        let to = view.previous(place).map_err(unreadable)?.ok_or_else(|| {
             let advice = place.map(|name| format!("; DEACTIVATE MODULE '{name}' ends its service"));
             let message = format!(
                 "there is nothing to roll back to: no module was active before the present one{}",

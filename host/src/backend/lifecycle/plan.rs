@@ -5,13 +5,13 @@ use quorate_wire::{Description, Failure, Rows};
 use super::listing::{Properties, frontend_name};
 use super::order::Order;
 use super::reasons::advised;
-use crate::state_machine::{MachineView, ModuleStatus, Plan, RowChange, RowPlan, Weight};
+use crate::state_machine::{MachineView, ModuleStatus, Plan, RowChange, Weight};
 use crate::types::{AckPolicy, ActivationTime, NodeId, format_time};
 
 /// Returns the rows of `EXPLAIN ACTIVATE MODULE`. Blocks.
 pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     let (place, order) = (wanted.place(), &wanted.request);
-    let (plan, of_rows) = view.plan_with_rows(place, order)?;
+    let plan = view.plan(place, order)?;
     let modules = view.modules();
     let target = modules.iter().find(|module| module.manifest.digest == order.to);
     let mut rows = Properties::default();
@@ -30,8 +30,8 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
             let advice = format!("this replaces '{}'; to keep both active, add BESIDE", from.name);
             rows.add("Advice", advice);
         }
-        rows.add("Migration", migration(&plan, &of_rows, description));
-        rows.add("Rollback", rollback(view, place, &plan, &of_rows, description));
+        rows.add("Migration", migration(&plan, description));
+        rows.add("Rollback", rollback(view, place, &plan, description));
         rows.add("SignedBy", view.signed_by(target));
         let can = target.acknowledgements.iter().filter(|(_, refusal)| refusal.is_none());
         let can: Vec<String> = can.map(|(node, _)| name(node)).collect();
@@ -54,12 +54,12 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
             AckPolicy::One => "acknowledged by one frontend; others wait until they can run it",
         },
     );
-    rows.add("TakesEffect", time(view, order.when, of_rows.converts_first));
-    add_changes(&mut rows, &plan, &of_rows);
-    of_rows.warnings.iter().for_each(|text| rows.add("Warning", text));
+    rows.add("TakesEffect", time(view, order.when, plan.converts_first));
+    add_changes(&mut rows, &plan);
+    plan.warnings.iter().for_each(|text| rows.add("Warning", text));
     add_facts(&mut rows, view, &plan, target);
-    rows.add("ConvertsFirst", of_rows.converts_first);
-    rows.add("LacksOnlyToken", of_rows.lacks_only_token);
+    rows.add("ConvertsFirst", plan.converts_first);
+    rows.add("LacksOnlyToken", plan.lacks_only_token);
     let refusal = wanted.command().check_level(view.level()).err().or(plan.refusal);
     rows.add("VerdictCode", if refusal.is_some() { "REFUSED" } else { "ACTIVATES" });
     let verdict = refusal.map_or_else(
@@ -96,11 +96,11 @@ fn add_facts(
 }
 
 /// Adds what the activation changes for clients and in the stored rows.
-fn add_changes(rows: &mut Properties, plan: &Plan, of_rows: &RowPlan) {
+fn add_changes(rows: &mut Properties, plan: &Plan) {
     let mut breaking = plan.breaks.clone();
     let mut unchecked = Vec::new();
     let mut harmless = Vec::new();
-    for RowChange { weight, text } in &of_rows.changes {
+    for RowChange { weight, text } in &plan.changes {
         match weight {
             Weight::Harmless => harmless.push(text),
             // The plan has these among its breaks.
@@ -119,7 +119,7 @@ fn add_changes(rows: &mut Properties, plan: &Plan, of_rows: &RowPlan) {
     breaking.iter().for_each(|text| rows.add("Breaking", text));
     unchecked.iter().for_each(|text| rows.add("NotChecked", text));
     harmless.iter().for_each(|text| rows.add("Harmless", text));
-    if of_rows.may_need_token {
+    if plan.may_need_token {
         rows.add_some("Token", plan.token);
     }
 }
@@ -129,11 +129,11 @@ fn named(description: &Description) -> String {
     format!("{name}@{version}, schema {schema}")
 }
 
-fn migration(plan: &Plan, of_rows: &RowPlan, to: &Description) -> String {
+fn migration(plan: &Plan, to: &Description) -> String {
     match plan.schema {
         None => format!("none: there are no rows of '{}' yet", to.name),
         Some(stored) if stored == to.schema => format!("none: the rows have schema {stored}"),
-        Some(stored) if of_rows.converts_first => {
+        Some(stored) if plan.converts_first => {
             format!("from schema {stored}, into a copy while the active version serves")
         }
         Some(stored) if to.serves.contains(&stored) => {
@@ -146,31 +146,25 @@ fn migration(plan: &Plan, of_rows: &RowPlan, to: &Description) -> String {
     }
 }
 
-fn rollback(
-    view: &MachineView,
-    place: Option<&str>,
-    plan: &Plan,
-    of_rows: &RowPlan,
-    to: &Description,
-) -> String {
+fn rollback(view: &MachineView, place: Option<&str>, plan: &Plan, to: &Description) -> String {
     let has_steps = |from: &Description| {
         from.name == to.name && from.schema != to.schema && to.serves.contains(&from.schema)
     };
-    let misread = of_rows.misread_on_rollback.as_ref();
+    let misread = plan.misread_on_rollback.as_ref();
     let misread = misread.map(|what| format!("the active version would misread the rows: {what}"));
-    if let Some(obstacle) = view.rollback_obstacle_at(place, to).or(misread) {
+    if let Some(obstacle) = view.rollback_obstacle(place, to).or(misread) {
         return format!("not possible: {obstacle}");
     }
     let when = match plan.from.as_ref().is_some_and(has_steps) {
         true => " once the migration is complete",
         false => "",
     };
-    match &of_rows.unreadable_on_rollback {
+    match &plan.unreadable_on_rollback {
         Some(what) => format!(
             "not possible once a row has a value that the active version cannot read; for that \
              version, {what}"
         ),
-        None => match &of_rows.lost_on_rollback {
+        None => match &plan.lost_on_rollback {
             Some(what) => format!(
                 "possible{when}, but needs a token if it loses values; for the active version, {what}"
             ),

@@ -52,7 +52,7 @@ impl Services {
 
     /// Names the voters that cannot acknowledge the module of a refused order, and the way out.
     async fn absent_voters(&self, order: &Order, failure: &Failure) -> Option<String> {
-        let plan = self.cluster.machine().view().plan_at(order.place(), &order.request).ok()?;
+        let plan = self.cluster.machine().view().plan(order.place(), &order.request).ok()?;
         let needs_all = order.request.ack_policy == AckPolicy::All;
         if !needs_all || plan.missing.is_empty() || plan.refusal.as_ref() != Some(failure) {
             return None;
@@ -158,7 +158,7 @@ pub fn sees_panics(view: &MachineView, caller: &Caller) -> bool {
 pub fn advised(view: &MachineView, order: &Order, mut failure: Failure) -> Failure {
     let (place, order) = (order.place(), &order.request);
     if wording::cannot_migrate(&failure)
-        && let Some(stored) = view.plan_at(place, order).ok().and_then(|plan| plan.schema)
+        && let Some(stored) = view.plan(place, order).ok().and_then(|plan| plan.schema)
         && let Some(target) = view.description(order.to)
     {
         failure.message = format!(

@@ -66,7 +66,7 @@ pub async fn begin_saving(
         taken.map_err(|error| Failure::of(errors::OTHER, error.to_string()))?;
     }
     let (backups, now_us) = (backups.clone(), cluster.now_us().cast_signed());
-    blocking(move || backups.begin_at(now_us).map_err(failed)).await
+    blocking(move || backups.begin(now_us).map_err(failed)).await
 }
 
 async fn send(mut saving: Saving, parts: Sender<Result<SaveSnapshotResponse, Failure>>) {

@@ -51,8 +51,7 @@ impl Probes {
             let listener =
                 Listener::within(listener, config.connecting(Port::Http), Arc::clone(limits), tls);
             let (front, entrance) = (http::front(config), Arc::clone(&entrance));
-            let start =
-                clients.task(move |stop| http::serve_behind(front, listener, entrance, stop));
+            let start = clients.task(move |stop| http::serve(front, listener, entrance, stop));
             running.push(start(stop.clone()));
         }
         Ok(Self { entrance, stop, running })

@@ -8,7 +8,6 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
@@ -56,34 +55,15 @@ impl Entrance {
     }
 }
 
-/// Serves clients until `stop` is cancelled. The caller cancels it after the other servers have
-/// ended, so that clients see that the frontend is no longer ready.
-pub async fn serve(
-    listener: TcpListener,
-    services: Arc<dyn FrontendServices>,
-    stop: CancellationToken,
-) {
-    let listener = Listener::new(listener, &services, Port::Http);
-    let entrance =
-        Entrance::new(services.config().trusted.clone(), watch::channel(String::new()).1);
-    let front = front(&services.config());
-    entrance.open(services);
-    serve_behind(front, listener, entrance, stop).await;
-}
-
-/// Works as [`serve`], also before the frontend has services. It knows no proxies.
-pub async fn serve_entrance(listener: Listener, entrance: Arc<Entrance>, stop: CancellationToken) {
-    serve_behind(Front::default(), listener, entrance, stop).await;
-}
-
 /// Returns the proxies and the public path of `http_port`.
 pub fn front(config: &Config) -> Front {
     // The public path may be `/console`, too.
     Front::new(config, Port::Http, console::paths_of_files())
 }
 
-/// Works as [`serve_entrance`], behind proxies.
-pub async fn serve_behind(
+/// Serves clients until `stop` is cancelled. The caller cancels it after the other servers have
+/// ended, so that clients see that the frontend is no longer ready.
+pub async fn serve(
     front: Front,
     listener: Listener,
     entrance: Arc<Entrance>,

@@ -209,7 +209,7 @@ async fn kill_reaches_clients_that_stop_in_the_middle_of_something() {
     let mut half = Client::enter(server.address).await;
     half.stream.write_all(b"\x06\0\0\0\x03WR").await.unwrap();
     for (id, client) in [(1, &mut greeted), (2, &mut changing), (3, &mut half)] {
-        assert!(server.sessions.kill(id, KillTarget::Connection));
+        assert!(server.sessions.kill(None, id, KillTarget::Connection));
         let last = client.receive_any().await;
         assert_eq!((last[0], u16::from_le_bytes([last[1], last[2]])), (0xff, 3169), "{id}");
     }
@@ -221,7 +221,7 @@ async fn kill_reaches_a_client_that_does_not_read_its_result() {
     let (server, mut client) = connected().await;
     client.command(3, b"SELECT rows 20000").await;
     client.receive().await.expect("the result begins");
-    assert!(server.sessions.kill(1, KillTarget::Connection));
+    assert!(server.sessions.kill(None, 1, KillTarget::Connection));
     server.until("its place is free", |server| server.sessions.count() == 0).await;
 }
 
@@ -262,7 +262,7 @@ async fn shutdown_lets_statements_finish_and_sends_idle_clients_away() {
     server.shutdown.cancel();
     assert_eq!(idle.farewell().await.0, 1053);
     assert!(!server.served.is_finished());
-    assert!(server.sessions.kill(2, KillTarget::Query));
+    assert!(server.sessions.kill(None, 2, KillTarget::Query));
     assert!(matches!(busy.answer(false).await, Answer::Failed(1317, _)));
     assert_eq!(busy.farewell().await.0, 1053);
     tokio::time::timeout(PATIENCE, server.served).await.expect("it ends").unwrap();

@@ -79,7 +79,7 @@ impl Session {
 
     /// Executes `KILL`. Without the privilege `OPERATE`, a user can only end own sessions.
     async fn kill(&self, id: u64, target: KillTarget, running: &Running) -> Result<Reply, Failure> {
-        if !self.sessions.kill_of(self.only_own(), id, target) {
+        if !self.sessions.kill(self.only_own(), id, target) {
             let backend = self.sessions.backend();
             let killed = backend.execute(self.context(running), Statement::Kill { target, id });
             running.wait(Effect::Possible, killed).await?;

@@ -24,7 +24,6 @@ pub struct BackupStatus {
 
 /// Tells whether the module keeps the files in its warehouses that a backup names.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum BackupHold {
     /// The module has no warehouse.
     Needless,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -26,8 +27,8 @@ use crate::proto::client::{
 use crate::query;
 use crate::security::Tls;
 use crate::session::{
-    Answer, Audit, Backend, FrontendServices, FrontendStatus, Messages, Request, Sessions,
-    Settings, Statement, StatementContext,
+    Answer, Audit, Backend, BackupHold, FrontendServices, FrontendStatus, Messages, Request,
+    Sessions, Settings, Statement, StatementContext,
 };
 use crate::state_machine::Accounts;
 use crate::types::{Caller, ConnectionId, ExternalCommand, Generation, wall_clock_us};
@@ -342,7 +343,8 @@ impl FrontendServices for FakeServices {
     fn save_backup(
         &self,
         _stale: bool,
-    ) -> BoxFuture<'_, Result<Messages<SaveSnapshotResponse>, Failure>> {
+        _hold: Option<Duration>,
+    ) -> BoxFuture<'_, Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure>> {
         std::future::pending().boxed()
     }
 

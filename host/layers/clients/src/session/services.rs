@@ -176,22 +176,13 @@ pub trait FrontendServices: Send + Sync + 'static {
 
     /// Starts a backup of the applied state and returns the parts of the archive file. Unless
     /// `stale` is set, the backup includes every write that any frontend acknowledged before the
-    /// call.
+    /// call. With `hold`, asks the module to keep the files of the backup for so long, and also
+    /// returns whether it does.
     fn save_backup(
         &self,
         stale: bool,
-    ) -> BoxFuture<'_, Result<Messages<SaveSnapshotResponse>, Failure>>;
-
-    /// Works as [`save_backup`](Self::save_backup). With a time, asks the module to keep the files
-    /// of the backup for so long. Also returns whether it does.
-    fn save_held_backup(
-        &self,
-        stale: bool,
-        _hold: Option<Duration>,
-    ) -> BoxFuture<'_, Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure>> {
-        let hold = BackupHold::Missing("this frontend cannot hold backups".to_owned());
-        Box::pin(async move { self.save_backup(stale).await.map(|parts| (parts, hold)) })
-    }
+        hold: Option<Duration>,
+    ) -> BoxFuture<'_, Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure>>;
 
     /// Streams the change feed: for each committed log entry, the keys that it changed, the events
     /// of the module and the commands of the host.

@@ -252,14 +252,8 @@ impl Sessions {
     }
 
     /// Ends a session of this frontend, or only the statement that it runs. Returns false if there
-    /// is no session with that id.
-    pub fn kill(&self, id: u64, target: KillTarget) -> bool {
-        self.kill_of(None, id, target)
-    }
-
-    /// Works as [`kill`](Self::kill), but finds only sessions of the user with the number `owner`,
-    /// if there is one.
-    pub fn kill_of(&self, owner: Option<u64>, id: u64, target: KillTarget) -> bool {
+    /// is no session with that id. With `owner`, finds only sessions of the user with that number.
+    pub fn kill(&self, owner: Option<u64>, id: u64, target: KillTarget) -> bool {
         let entry = self.entries.lock().by_id.get(&id).cloned();
         let Some(entry) = entry.filter(|entry| entry.is_of(owner)) else { return false };
         match target {

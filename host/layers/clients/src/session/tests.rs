@@ -154,7 +154,7 @@ async fn kill_ends_a_statement_and_kill_connection_the_session() {
                 tokio::task::yield_now().await;
             }
             assert_eq!(rows_of(&sessions), [["executing", "HANG"]]);
-            assert!(sessions.kill(id, target));
+            assert!(sessions.kill(None, id, target));
         };
         let (result, ()) = tokio::join!(session.execute("HANG"), killer);
         assert_eq!(result.unwrap_err().code, 1317);

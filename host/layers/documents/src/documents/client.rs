@@ -259,7 +259,10 @@ impl Documents {
     async fn load(&self, location: &Location, deadline: Instant) -> Result<Bytes, Unread> {
         let Inner { store, folders, counters, .. } = &*self.inner;
         let folder = folders.of(location, deadline).await.map_err(Unread::Failed)?;
-        let found = folder.calls.make(deadline, || store.get_in(&folder.location, location)).await;
+        let found = folder
+            .calls
+            .make(deadline, || store.get_in(&folder.location, location, DOCUMENT_BYTES_MAX))
+            .await;
         let found = found.map_err(|error| Unread::Failed(failed(location, &error)))?;
         let Some(content) = found else {
             // If the whole folder is gone, the document is not missing but out of reach.

@@ -20,12 +20,8 @@ fn path(location: &Location) -> &Path {
 }
 
 /// Returns the content of a file, or `None` if there is no regular file at the location.
-pub fn get(location: &Location) -> Result<Option<Bytes>, StoreError> {
-    get_small(location, DOCUMENT_BYTES_MAX)
-}
-
-/// Works as [`get`], and fails without reading a file of more than `bytes_max`.
-pub fn get_small(location: &Location, bytes_max: usize) -> Result<Option<Bytes>, StoreError> {
+/// Fails without reading a file of more than `bytes_max`.
+pub fn get(location: &Location, bytes_max: usize) -> Result<Option<Bytes>, StoreError> {
     // Without `NONBLOCK`, opening a named pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = match rustix::fs::open(path(location), flags, Mode::empty()) {
@@ -95,8 +91,9 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 
 /// Checks that the marker of a claim is unchanged, and still the last one of its folder.
 pub fn check_claim(claim: &Claim) -> Result<(), StoreError> {
-    let is_same = get(&claim.marker).is_ok_and(|found| found.as_ref() == Some(&claim.content));
-    if is_same && get(&claim.next_marker) == Ok(None) {
+    let is_same = get(&claim.marker, DOCUMENT_BYTES_MAX)
+        .is_ok_and(|found| found.as_ref() == Some(&claim.content));
+    if is_same && get(&claim.next_marker, DOCUMENT_BYTES_MAX) == Ok(None) {
         return Ok(());
     }
     Err(StoreError::new(StoreErrorKind::ClaimChanged, "the markers of its directory have changed"))

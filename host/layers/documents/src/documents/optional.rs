@@ -56,7 +56,7 @@ impl Documents {
         if Instant::now() >= deadline {
             return None;
         }
-        let get = || inner.store.get_small_in(&folder.location, &location, bytes_max);
+        let get = || inner.store.get_in(&folder.location, &location, bytes_max);
         let found = folder.calls.make(deadline, get).await;
         let found =
             found.inspect_err(|error| crate::logging::debug!(%location, "not read: {error}"));
@@ -69,7 +69,7 @@ impl Documents {
     async fn prove_missing(&self, location: &str, deadline: Instant) -> Option<Bytes> {
         let location = Location::parse(location).ok().filter(|_| Instant::now() < deadline)?;
         let folder = self.inner.folders.known(&location.parent()?)?;
-        let get = || self.inner.store.get_small_in(&folder.location, &location, 0);
+        let get = || self.inner.store.get_in(&folder.location, &location, 0);
         matches!(folder.calls.make(deadline, get).await, Ok(None)).then(Bytes::new)
     }
 }

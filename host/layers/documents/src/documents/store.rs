@@ -28,24 +28,15 @@ pub trait DocumentStore: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<(), StoreError>>;
 
     /// Works as [`get`](Self::get) for a document below `folder`. On a disk, fails with
-    /// [`StoreErrorKind::OutsideFolder`] if a symbolic link leads out of the folder.
+    /// [`StoreErrorKind::OutsideFolder`] if a symbolic link leads out of the folder. May fail with
+    /// [`StoreErrorKind::TooLarge`] instead of loading a document of more than `bytes_max`.
     fn get_in(
         &self,
         _folder: &Location,
         location: &Location,
-    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
-        self.get(location)
-    }
-
-    /// Works as [`get_in`](Self::get_in), but may fail with [`StoreErrorKind::TooLarge`] instead of
-    /// loading a document of more than `bytes_max`.
-    fn get_small_in(
-        &self,
-        folder: &Location,
-        location: &Location,
         _bytes_max: usize,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
-        self.get_in(folder, location)
+        self.get(location)
     }
 
     /// Returns a range of a file below `folder`, or less if the file ends in the range. On a disk,

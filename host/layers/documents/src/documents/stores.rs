@@ -199,7 +199,7 @@ impl DocumentStore for Stores {
             return get_object(self.clone(), location.clone(), DOCUMENT_BYTES_MAX).boxed();
         }
         let location = location.clone();
-        on_disk(move || disk::get(&location))
+        on_disk(move || disk::get(&location, DOCUMENT_BYTES_MAX))
     }
 
     fn create(
@@ -224,14 +224,6 @@ impl DocumentStore for Stores {
         &self,
         folder: &Location,
         location: &Location,
-    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
-        self.get_small_in(folder, location, DOCUMENT_BYTES_MAX)
-    }
-
-    fn get_small_in(
-        &self,
-        folder: &Location,
-        location: &Location,
         bytes_max: usize,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         if location.scheme() != Scheme::File {
@@ -241,7 +233,7 @@ impl DocumentStore for Stores {
         on_disk(move || {
             own.check_document(&folder, &location)?;
             disk::check_links(&folder, &location)?;
-            disk::get_small(&location, bytes_max)
+            disk::get(&location, bytes_max)
         })
     }
 

@@ -21,21 +21,12 @@ const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// Applies the entries after the state that are known to be committed, and begins no further run
 /// after `time`. If `runtime` compiles modules on other threads, an entry that fails is applied
 /// again until then, because it may need such a module. Does nothing if the log does not continue
-/// the state, or if the state is quarantined. No Raft node may use the log. Blocks.
+/// the state, or if the state is quarantined. Stops before an entry that, by `marker`, has ended
+/// earlier processes. No Raft node may use the log. Blocks.
 ///
 /// # Errors
 /// If storage fails, or an entry cannot be applied. The entries before that one are applied then.
 pub fn catch_up(
-    log: &Log,
-    state: Arc<dyn StateStore>,
-    runtime: Runtime,
-    time: Duration,
-) -> Result<(), MaintenanceError> {
-    catch_up_marked(log, state, runtime, time, None)
-}
-
-/// Works as [`catch_up`], and stops before an entry that has ended earlier processes.
-pub fn catch_up_marked(
     log: &Log,
     state: Arc<dyn StateStore>,
     runtime: Runtime,
@@ -109,7 +100,7 @@ mod tests {
         history.packed(&[newer.into()]);
         let (log, state) = killed(&history);
         let runtime = Runtime::without_engine();
-        let result = catch_up(&log, Arc::clone(&state) as _, runtime, Duration::MAX);
+        let result = catch_up(&log, Arc::clone(&state) as _, runtime, Duration::MAX, None);
         assert!(matches!(result, Err(MaintenanceError::Apply(_))), "{result:?}");
         assert_eq!(applied(&state), Some(1));
     }
@@ -125,7 +116,7 @@ mod tests {
         }
         let (log, state) = killed(&history);
         let runtime = runtime().with_background_compiler().unwrap();
-        catch_up(&log, Arc::clone(&state) as _, runtime, Duration::from_secs(120)).unwrap();
+        catch_up(&log, Arc::clone(&state) as _, runtime, Duration::from_secs(120), None).unwrap();
         assert_eq!(applied(&state), Some(history.lsn().0));
     }
 
@@ -139,7 +130,7 @@ mod tests {
         }
         let (log, state) = killed(&history);
         let run = |time| {
-            catch_up(&log, Arc::clone(&state) as _, Runtime::without_engine(), time).unwrap();
+            catch_up(&log, Arc::clone(&state) as _, Runtime::without_engine(), time, None).unwrap();
             applied(&state).unwrap()
         };
         assert!(run(Duration::ZERO) < history.lsn().0);

@@ -73,7 +73,7 @@ impl MachineView {
             needed.extend(place.scheduled.as_ref().map(|scheduled| scheduled.order.to));
             if let Some(active) = place.digest() {
                 needed.insert(active);
-                needed.extend(self.previous_at(at)?);
+                needed.extend(self.previous(at)?);
             }
         }
         Ok(needed)

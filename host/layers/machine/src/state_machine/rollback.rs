@@ -2,14 +2,27 @@
 
 use quorate_wire::{Description, Failure, errors};
 
+use super::MachineView;
 use super::breaking::warnings;
 use super::layout::{Consent, RowChange, Weight};
-use super::{MachineView, Plan};
-use crate::types::{ActivationRequest, BreakingApproval, ViewError};
+use crate::types::{ActivationRequest, BreakToken, BreakingApproval, NodeId, ViewError};
 
-/// The part of a plan that is about the stored rows, and its warnings.
-#[derive(Debug, Clone, Default)]
-pub struct RowPlan {
+/// The expected effects of an activation.
+#[derive(Debug, Clone)]
+pub struct Plan {
+    /// The description of the module that is active now. `None` before the first activation.
+    pub from: Option<Description>,
+    /// The schema version of the stored rows, if there are any under the module's name.
+    pub schema: Option<u32>,
+    /// The voters that have not acknowledged that they can run the module.
+    pub missing: Vec<NodeId>,
+    /// The features that clients of the active module lose.
+    pub breaks: Vec<String>,
+    /// The token that approves these losses. `None` if no module is active now.
+    pub token: Option<BreakToken>,
+    /// The reason why the activation would be refused now, if it would.
+    pub refusal: Option<Failure>,
+    /// The changes in the layout of the stored rows.
     pub changes: Vec<RowChange>,
     /// The changes by which the active version would misread the rows after the activation.
     pub misread_on_rollback: Option<String>,
@@ -28,29 +41,21 @@ pub struct RowPlan {
 }
 
 impl MachineView {
-    /// Works as [`plan_at`](Self::plan_at), and tells about the rows too. Blocks.
+    /// Returns what an activation at a [`place`](Self::place) would do if it were ordered now.
+    /// Blocks.
     ///
     /// # Errors
     /// Fails if the module is not installed, or if storage cannot be read.
-    pub fn plan_with_rows(
-        &self,
-        place: Option<&str>,
-        order: &ActivationRequest,
-    ) -> Result<(Plan, RowPlan), Failure> {
+    pub fn plan(&self, place: Option<&str>, order: &ActivationRequest) -> Result<Plan, Failure> {
         let unreadable = |error: ViewError| Failure::of(errors::OTHER, error.to_string());
         let registry = self.registry();
         let target = registry.installed(order.to)?;
         let Description { name, schema, .. } = &*target.description;
         let review = registry.review_rows(&self.overlay(), target, false).map_err(unreadable)?;
         let active = registry.place(place).active.as_ref();
-        let plan = Plan {
-            from: active.map(|active| active.module.description().clone()),
-            schema: registry.schemas.get(name).copied(),
-            missing: registry.missing(target),
-            breaks: registry.breaks(place, target, &review),
-            token: registry.break_token(place, order.to),
-            refusal: registry.check_activation(place, order, target, &review).err(),
-        };
+        let breaks = registry.breaks(place, target, &review);
+        let token = registry.break_token(place, order.to);
+        let refusal = registry.check_activation(place, order, target, &review).err();
         let previous = active.filter(|active| active.name() == name);
         let previous = previous.and_then(|active| registry.modules.get(&active.digest));
         let back = previous.map(|previous| review.way_back(previous, *schema, registry.level));
@@ -61,27 +66,27 @@ impl MachineView {
             let approved = ActivationRequest { approval, ..order.clone() };
             registry.check_activation(place, &approved, target, &review).is_ok()
         };
-        let rows = RowPlan {
-            lacks_only_token: plan.refusal.is_some() && plan.token.is_some_and(passes_with),
+        Ok(Plan {
+            from: active.map(|active| active.module.description().clone()),
+            schema: registry.schemas.get(name).copied(),
+            missing: registry.missing(target),
+            lacks_only_token: refusal.is_some() && token.is_some_and(passes_with),
             lost_on_rollback: back.unapproved_summary(Consent::of_rollback(registry.level)),
             converts_first: review.needs_copy,
-            may_need_token: is_open || !plan.breaks.is_empty(),
+            may_need_token: is_open || !breaks.is_empty(),
             changes: review.changes,
             misread_on_rollback: back.summary(Weight::Misread),
             unreadable_on_rollback: back.summary(Weight::Unreadable),
             warnings: warnings(previous.and_then(|it| it.api.as_deref()), target.api.as_deref()),
-        };
-        Ok((plan, rows))
+            breaks,
+            token,
+            refusal,
+        })
     }
 
-    /// Returns the reason why the default module could not be activated again after `next` has
-    /// replaced it and migrated the rows. Returns `None` if it could.
-    pub fn rollback_obstacle(&self, next: &Description) -> Option<String> {
-        self.rollback_obstacle_at(None, next)
-    }
-
-    /// Works as [`rollback_obstacle`](Self::rollback_obstacle), for any [`place`](Self::place).
-    pub fn rollback_obstacle_at(&self, place: Option<&str>, next: &Description) -> Option<String> {
+    /// Returns the reason why the module at a [`place`](Self::place) could not be activated again
+    /// after `next` has replaced it and migrated the rows. Returns `None` if it could.
+    pub fn rollback_obstacle(&self, place: Option<&str>, next: &Description) -> Option<String> {
         let Some(active) = &self.place(place).active else {
             return Some(match place {
                 None => "no module is active now".to_owned(),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
-use quorate_wire::{Description, Failure};
+use quorate_wire::Description;
 
 use super::Published;
 use super::accounts::Accounts;
@@ -18,9 +18,8 @@ use super::registry::{Activation, Installed, Migration, Purge, Registry, Schedul
 use super::signature::Signed;
 use crate::types::timekeeping::Timekeeping;
 use crate::types::{
-    ActivationRequest, BreakToken, Caller, Cancel, ClusterId, Frontend, Generation, JobId, Level,
-    Levels, LogId, Lsn, ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View,
-    ViewError,
+    Caller, Cancel, ClusterId, Frontend, Generation, JobId, Level, Levels, LogId, Lsn,
+    ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View, ViewError,
 };
 use crate::wasm::{CallAccounts, EntryContext, History, Overlay, ReadCall};
 
@@ -48,23 +47,6 @@ pub struct ModuleStatus {
     pub active_since: Option<Lsn>,
     /// The verified signature, if the module was installed with one.
     pub signed: Option<Signed>,
-}
-
-/// The expected effects of an activation.
-#[derive(Debug, Clone)]
-pub struct Plan {
-    /// The description of the module that is active now. `None` before the first activation.
-    pub from: Option<Description>,
-    /// The schema version of the stored rows, if there are any under the module's name.
-    pub schema: Option<u32>,
-    /// The voters that have not acknowledged that they can run the module.
-    pub missing: Vec<NodeId>,
-    /// The features that clients of the active module lose.
-    pub breaks: Vec<String>,
-    /// The token that approves these losses. `None` if no module is active now.
-    pub token: Option<BreakToken>,
-    /// The reason why the activation would be refused now, if it would.
-    pub refusal: Option<Failure>,
 }
 
 /// The state of a module.
@@ -249,20 +231,12 @@ impl MachineView {
         self.published.registry.default.first_job.as_ref()
     }
 
-    /// Returns the first `rows_max` jobs of the default module, in the order of their due times.
+    /// Returns the first `rows_max` jobs of an active module, in the order of their due times.
     /// Blocks.
     ///
     /// # Errors
     /// Fails if storage cannot be read.
-    pub fn jobs(&self, rows_max: usize) -> Result<Vec<Job>, ViewError> {
-        self.active().map_or(Ok(Vec::new()), |active| self.jobs_of(active, rows_max))
-    }
-
-    /// Works as [`jobs`](Self::jobs), for any active module.
-    ///
-    /// # Errors
-    /// Fails if storage cannot be read.
-    pub fn jobs_of(&self, active: &Active, rows_max: usize) -> Result<Vec<Job>, ViewError> {
+    pub fn jobs(&self, active: &Active, rows_max: usize) -> Result<Vec<Job>, ViewError> {
         jobs::list(self.store(), active.name(), rows_max)
     }
 
@@ -302,47 +276,17 @@ impl MachineView {
         self.published.registry.default.scheduled.as_ref()
     }
 
-    /// Returns the module that was the default one before the current one, if there was one.
+    /// Returns the module that was at a [`place`](Self::place) before the current one, if any.
     ///
     /// # Errors
     /// Fails if the history cannot be read.
-    pub fn previous(&self) -> Result<Option<ModuleDigest>, ViewError> {
-        self.previous_at(None)
-    }
-
-    /// Works as [`previous`](Self::previous), for any [`place`](Self::place).
-    ///
-    /// # Errors
-    /// Fails if the history cannot be read.
-    pub fn previous_at(&self, place: Option<&str>) -> Result<Option<ModuleDigest>, ViewError> {
+    pub fn previous(&self, place: Option<&str>) -> Result<Option<ModuleDigest>, ViewError> {
         let switched = Activation::newest_switch(&*self.published.view, place)?;
         Ok(switched.and_then(|activation| activation.from))
     }
 
-    /// Returns what an activation of a default module would do if it were ordered now.
-    ///
-    /// # Errors
-    /// Fails if the module is not installed.
-    pub fn plan(&self, order: &ActivationRequest) -> Result<Plan, Failure> {
-        self.plan_at(None, order)
-    }
-
-    /// Works as [`plan`](Self::plan), for any [`place`](Self::place).
-    ///
-    /// # Errors
-    /// Fails if the module is not installed.
-    pub fn plan_at(&self, place: Option<&str>, order: &ActivationRequest) -> Result<Plan, Failure> {
-        self.plan_with_rows(place, order).map(|(plan, _)| plan)
-    }
-
     pub(super) fn overlay(&self) -> Overlay {
         Overlay::new(Arc::clone(&self.published.view))
-    }
-
-    /// Returns the token with which a caller approves the breaking changes of the step from the
-    /// active module to `to`. Returns `None` if no module is active.
-    pub fn break_token(&self, to: ModuleDigest) -> Option<BreakToken> {
-        self.published.registry.break_token(None, to)
     }
 
     /// Returns the number of chunks and the number of bytes that an unfinished upload of a module

@@ -47,7 +47,6 @@ mod writer;
 use std::ops::Range;
 use std::sync::Arc;
 use std::thread::JoinHandle;
-use std::time::Instant;
 
 pub use device::{Change, LoadedRecords, LogDevice, Slot, entry_key};
 pub use error::LogError;
@@ -270,12 +269,6 @@ impl Log {
         let state = self.state();
         let syncs = self.hold.shared.syncs.counts();
         WriteCounters { queued: state.queue.len(), syncs, ..state.written }
-    }
-
-    /// Returns the time when the log's writer began its current write, or `None` if it is idle. A
-    /// long write shows that the disk hangs.
-    pub fn writing_since(&self) -> Option<Instant> {
-        self.state().writing_since
     }
 
     /// Returns the id of the last durable entry, even if that entry was purged.

@@ -250,7 +250,7 @@ async fn kill_ends_a_stream() {
     let mut client = server.stream("root:").await.unwrap();
     client.statement(1, "HANG").await;
     server.until("the statement runs", |server| server.fake.hangs()).await;
-    assert!(server.sessions.kill(1, KillTarget::Connection));
+    assert!(server.sessions.kill(None, 1, KillTarget::Connection));
     assert_eq!(client.answer().await.unwrap_err().code(), Code::Cancelled);
     server.until("the statement is cancelled", |server| !server.fake.hangs()).await;
 }
@@ -268,7 +268,7 @@ async fn kill_frees_the_answers_that_nobody_reads() {
     let used = |server: &Server| server.sessions.settings().memory.used();
     let ran = |server: &Server| server.fake.contexts.lock().len() == 5;
     server.until("the requests have run", ran).await;
-    assert!(server.sessions.kill(1, KillTarget::Connection));
+    assert!(server.sessions.kill(None, 1, KillTarget::Connection));
     // Up to two answers may be on their way.
     server.until("the memory is free", |server| used(server) < 3 << 20).await;
     let end = loop {
@@ -288,7 +288,7 @@ async fn a_frontend_that_stops_completes_the_requests_under_way() {
     client.statement(1, "HANG").await;
     server.until("the statement runs", |server| server.fake.hangs()).await;
     server.stop.cancel();
-    assert!(server.sessions.kill(2, KillTarget::Query));
+    assert!(server.sessions.kill(None, 2, KillTarget::Query));
     assert_eq!(client.answer().await.unwrap(), (1, Code::Cancelled));
     let end = client.answer().await.unwrap_err();
     assert_eq!(end.code(), Code::Unavailable, "{end}");

@@ -37,7 +37,7 @@ async fn a_wait_slows_down_and_names_its_follow_up_when_it_is_ended() {
         let ending = async {
             sleep(Duration::from_secs(10)).await;
             match end {
-                "kill" => assert!(sessions.kill(id, KillTarget::Query)),
+                "kill" => assert!(sessions.kill(None, id, KillTarget::Query)),
                 "stop" => sessions.last_steps().cancel(),
                 _ => {}
             }

@@ -70,7 +70,6 @@ pub(crate) fn of_method(method: &str) -> &'static str {
 
 /// A route at `rest_port` that is an operation of its own.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct NamedRoute {
     name: &'static str,
     method: &'static str,

@@ -112,8 +112,12 @@ impl Founding {
         }
         let order = ActivationRequest::new(digest, None);
         // A voter that has not loaded the module may be down, and each refusal takes a log entry.
-        let waits =
-            self.cluster.machine().view().plan(&order).is_ok_and(|plan| !plan.missing.is_empty());
+        let waits = self
+            .cluster
+            .machine()
+            .view()
+            .plan(None, &order)
+            .is_ok_and(|plan| !plan.missing.is_empty());
         if waits && self.cluster.config().get().members.is_set() {
             return Ok(());
         }

@@ -18,7 +18,7 @@ use crate::state_machine::{Machine, MachineView};
 use crate::storage::Log;
 use crate::storage::log::{LogPin, READ_BYTES_MAX};
 use crate::storage::snapshots::{Snapshots, StoredSnapshot};
-use crate::types::{Lsn, wall_clock_us};
+use crate::types::Lsn;
 
 /// Number of backups that one frontend can make at the same time. More are refused.
 pub const SAVES_MAX: usize = 2;
@@ -52,19 +52,12 @@ impl Backups {
         self.snapshots.newest().is_some()
     }
 
-    /// Begins a backup from the newest snapshot to the last applied entry.
+    /// Begins a backup from the newest snapshot to the last applied entry. `now_us` is the wall
+    /// clock in microseconds since 1970.
     ///
     /// # Errors
     /// If too many backups are being made, or there is no snapshot.
-    pub fn begin(&self) -> Result<Saving, MaintenanceError> {
-        self.begin_at(wall_clock_us())
-    }
-
-    /// Works as [`begin`](Self::begin). `now_us` is the wall clock in microseconds since 1970.
-    ///
-    /// # Errors
-    /// As [`begin`](Self::begin).
-    pub fn begin_at(&self, now_us: i64) -> Result<Saving, MaintenanceError> {
+    pub fn begin(&self, now_us: i64) -> Result<Saving, MaintenanceError> {
         let turn = Arc::clone(&self.turns).try_acquire_owned();
         let turn = turn.map_err(|_| MaintenanceError::Busy(SAVES_MAX))?;
         let snapshot = self.snapshots.newest().ok_or(MaintenanceError::Nothing)?;

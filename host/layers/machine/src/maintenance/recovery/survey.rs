@@ -107,7 +107,13 @@ impl Opened {
     /// frontend was killed, the registry may be old before.
     pub fn catch_up(self) -> Result<Self, MaintenanceError> {
         let (ground, identity) = (self.ground, self.survey.identity);
-        catch_up(&ground.log, Arc::clone(&ground.state) as _, ground.runtime()?, Duration::MAX)?;
+        catch_up(
+            &ground.log,
+            Arc::clone(&ground.state) as _,
+            ground.runtime()?,
+            Duration::MAX,
+            None,
+        )?;
         Self::survey(ground, identity)
     }
 

@@ -84,7 +84,9 @@ fn an_aborted_job_stays_and_is_not_due_for_an_hour() {
 
     assert_eq!(cluster.apply_aborted(&entry, &abort_of(&entry, 0)), [ABORTED]);
     let view = cluster.node.machine.view();
-    let [job] = &view.jobs(9).unwrap()[..] else { panic!("the job is lost") };
+    let [job] = &view.jobs(view.active().unwrap(), 9).unwrap()[..] else {
+        panic!("the job is lost")
+    };
     assert_eq!((job.id.due_us - view.time_us(), job.failures), (3_600_000_000, 1));
     assert_eq!((view.first_job(), cluster.node.value("a")), (Some(&job.id), None));
 }

@@ -47,7 +47,7 @@ fn the_history_has_the_latest_attempts_and_the_one_that_a_rollback_needs() {
     let history = view.history().unwrap();
     assert_eq!((history.len(), history[0].lsn), (HISTORY_MAX, switched));
     assert_eq!(history.last().unwrap().lsn, cluster.log.lsn());
-    assert_eq!(view.previous().unwrap(), Some(first.digest()));
+    assert_eq!(view.previous(None).unwrap(), Some(first.digest()));
 }
 
 #[test]

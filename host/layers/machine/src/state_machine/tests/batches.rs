@@ -6,8 +6,8 @@ use super::beside::{both, first_b};
 use super::cluster::*;
 use super::support::*;
 use crate::types::{
-    Action, BatchCommand, BatchResults, BatchedCall, CallBatch, Command, HostCommand,
-    IdempotencyKey, Level, Outcome, Rejection,
+    Action, BatchCommand, BatchResults, BatchedCall, CallBatch, HostCommand, IdempotencyKey, Level,
+    Outcome, Rejection,
 };
 
 /// Returns a cluster at level 9, with the module `b` beside the default one.

@@ -233,8 +233,8 @@ fn a_migration_waits_for_no_other_one_and_begins_again_after_a_deactivation() {
     cluster.put_beside(&next_b, Some(&b));
     assert_eq!(cluster.step_of_b(), 1);
     let view = cluster.node.machine.view();
-    assert_eq!(view.previous().unwrap(), Some(m.digest()));
-    assert_eq!(view.previous_at(AT).unwrap(), Some(b.digest()));
+    assert_eq!(view.previous(None).unwrap(), Some(m.digest()));
+    assert_eq!(view.previous(AT).unwrap(), Some(b.digest()));
 
     assert_eq!(affected(&cluster.host(deactivate("b"))), 1);
     let mut cluster = cluster.restart(&disk, &runtime);

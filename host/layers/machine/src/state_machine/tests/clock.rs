@@ -81,7 +81,8 @@ fn a_reset_sets_the_time_back_and_with_it_the_jobs_of_the_wrong_time() {
     while cluster.timekeeping().review.is_some() {
         cluster.clock(ClockCommand::ReviewJobs);
     }
-    let jobs = cluster.node.machine.view().jobs(9).unwrap();
+    let view = cluster.node.machine.view();
+    let jobs = view.jobs(view.active().unwrap(), 9).unwrap();
     assert_eq!(jobs.iter().map(|job| job.id.due_us / DAY_US).collect::<Vec<_>>(), [10, 11]);
     assert_eq!(cluster.timekeeping().pause, None);
 

@@ -8,7 +8,7 @@ use crate::types::{HostCommand, Outcome};
 impl Cluster {
     fn jobs(&self) -> Vec<Job> {
         let view = self.node.machine.view();
-        let jobs = view.jobs(100).unwrap();
+        let jobs = view.jobs(view.active().unwrap(), 100).unwrap();
         assert_eq!(view.first_job(), jobs.first().map(|job| &job.id), "the table follows the rows");
         jobs
     }

@@ -21,7 +21,7 @@ const PAUSED: Account = Account { state: 2, ..ANN };
 
 impl Bank {
     fn changes(&mut self, version: &str, weight: Weight) -> Vec<String> {
-        let changes = self.plan(version).1.changes.into_iter();
+        let changes = self.plan(version).changes.into_iter();
         changes.filter(|change| change.weight == weight).map(|change| change.text).collect()
     }
 
@@ -84,7 +84,7 @@ fn a_new_schema_counts_only_if_each_row_is_rewritten() {
 #[test]
 fn a_rollback_is_possible_until_a_row_has_a_new_variant() {
     let mut bank = Bank::with("plain", ANN);
-    let warning = bank.plan("pausable").1.unreadable_on_rollback;
+    let warning = bank.plan("pausable").unreadable_on_rollback;
     assert_eq!(warning.as_deref(), Some("table rows: row.state.Paused is gone"));
     bank.activate("pausable", Approval::None).unwrap();
     bank.put(1, PAUSED).unwrap();

@@ -127,7 +127,7 @@ fn what_takes_something_from_clients_needs_the_token_of_this_very_step() {
     let order = ActivationRequest::new(other.digest(), Some(from));
     let told = cluster.host(activate(order.clone()));
     assert!(refusal(&told).contains("it is another module, 'other' and not 'm'"), "{told:?}");
-    let plan = cluster.node.machine.view().plan(&order).unwrap();
+    let plan = cluster.node.machine.view().plan(None, &order).unwrap();
     assert_eq!((plan.breaks.len(), plan.refusal.is_some()), (1, true));
     let token = plan.token.unwrap();
     let wrong = BreakToken::new(ClusterId(999), from, other.digest());

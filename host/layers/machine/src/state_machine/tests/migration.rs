@@ -122,7 +122,7 @@ fn a_step_that_fails_stops_the_migration_and_nothing_else() {
             assert!(refusal(&cluster.host(again)).contains("is active already"));
             // `again` activated the module that was active already, so a rollback still activates
             // `first`.
-            let previous = cluster.node.machine.view().previous().unwrap();
+            let previous = cluster.node.machine.view().previous(None).unwrap();
             assert_eq!(previous, Some(first.digest()));
             cluster.host(step);
             assert_eq!(cluster.migration(), Some(stopped));

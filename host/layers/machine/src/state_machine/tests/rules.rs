@@ -161,10 +161,10 @@ fn a_version_that_cannot_run_a_retained_rule_needs_the_token_even_for_a_rollback
     // The change of the level has removed the first acknowledgement.
     cluster.host(Guest::first().acknowledge(1));
     let order = ActivationRequest::new(Guest::first().digest(), Some(asking().digest()));
-    assert!(cluster.node.machine.view().plan(&order).unwrap().breaks.is_empty());
+    assert!(cluster.node.machine.view().plan(None, &order).unwrap().breaks.is_empty());
     assert_eq!(said(&mut cluster, "+r@1.0.0"), "");
     let mut cluster = cluster.restart(&disk, &runtime());
-    let plan = cluster.node.machine.view().plan(&order).unwrap();
+    let plan = cluster.node.machine.view().plan(None, &order).unwrap();
     assert_eq!(plan.breaks, ["rule 'r@1.0.0' is in use, and this version cannot run rules"]);
     let waived = cluster.host(Guest::first().activate(Some(&asking())));
     assert!(refusal(&waived).contains("rule 'r@1.0.0' is in use"), "{waived:?}");

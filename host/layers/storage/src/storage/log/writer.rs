@@ -50,9 +50,9 @@ impl LogWriter {
         Self { shared, fence, written: loaded, unsynced: false, has_thread: false }
     }
 
-    /// Makes [`Log::writing_since`](super::Log::writing_since) return `now`, if an operation is
-    /// queued. Returns whether one is. A simulation calls this when a write begins, and
-    /// [`step`](Self::step) when it ends.
+    /// Notes `now` as the beginning of the current write, if an operation is queued. Returns
+    /// whether one is. A simulation calls this when a write begins, and [`step`](Self::step) when
+    /// it ends.
     pub fn begin(&mut self, now: Instant) -> bool {
         let mut state = self.shared.state.lock();
         let waits = !state.queue.is_empty();

@@ -9,7 +9,7 @@ use super::super::cluster::*;
 use super::super::support::*;
 use super::service::Sdk;
 use super::versions::{Account, NAMES, native};
-use crate::state_machine::{MachineView, Migration, Plan, RowPlan};
+use crate::state_machine::{MachineView, Migration, Plan};
 use crate::types::{
     ActivationRequest, ActivationTime, BreakingApproval, Caller, Cancel, HostCommand, Level,
     Levels, ModuleCommand, NodeId, Outcome, PlaceCommand,
@@ -115,7 +115,7 @@ impl Bank {
         let view = self.view();
         let order =
             ActivationRequest::new(self.installed[version].digest(), view.place(AT).digest());
-        let approval = match (approval, view.plan_at(AT, &order).unwrap().token) {
+        let approval = match (approval, view.plan(AT, &order).unwrap().token) {
             (Approval::Token, Some(token)) => BreakingApproval::Token(token),
             (Approval::Rollback, _) => BreakingApproval::Waived,
             _ => BreakingApproval::None,
@@ -123,9 +123,9 @@ impl Bank {
         ActivationRequest { approval, ..order }
     }
 
-    pub fn plan(&mut self, version: &str) -> (Plan, RowPlan) {
+    pub fn plan(&mut self, version: &str) -> Plan {
         let order = self.order(version, Approval::None);
-        self.view().plan_with_rows(AT, &order).unwrap()
+        self.view().plan(AT, &order).unwrap()
     }
 
     pub fn activate(&mut self, version: &str, approval: Approval) -> Result<(), String> {

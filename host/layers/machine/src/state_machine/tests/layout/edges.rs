@@ -415,14 +415,14 @@ fn two_types_of_a_key_cannot_change_places_even_by_way_of_plain_numbers() {
 #[test]
 fn a_rollback_asks_only_if_a_row_has_a_value_that_it_would_drop() {
     let mut bank = Bank::filled("plain");
-    assert!(bank.plan("totalled").1.lost_on_rollback.unwrap().contains("row.total is gone"));
+    assert!(bank.plan("totalled").lost_on_rollback.unwrap().contains("row.total is gone"));
     bank.activate("totalled", Approval::None).unwrap();
     assert_eq!(bank.activate("plain", Approval::Rollback), Ok(()));
 
     bank.activate("totalled", Approval::None).unwrap();
     bank.run("CALL fill()".into()).unwrap();
-    assert!(bank.plan("plain").1.lacks_only_token);
-    assert!(!bank.plan("by_user").1.lacks_only_token, "no token allows another key");
+    assert!(bank.plan("plain").lacks_only_token);
+    assert!(!bank.plan("by_user").lacks_only_token, "no token allows another key");
     bank.assert_asks("plain", Approval::Rollback, "row.total is gone");
     assert_eq!(bank.activate("plain of 0.5.0", Approval::None), Ok(()));
 }
