@@ -93,7 +93,7 @@ pub use relations::relations;
 use running::Running;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
-    incoming, incoming_within,
+    ModuleStanding, incoming, incoming_within,
 };
 use sessions::Entry;
 pub use sessions::{CurrentQuery, RESERVED_SESSIONS, Sessions, Settings};

@@ -111,7 +111,7 @@ async fn run(
             if audit.is_on() {
                 let (call, failure) = (format!("{bytes} bytes"), answer.as_ref().err());
                 let call = (module.as_deref().unwrap_or_default(), call.as_str());
-                audit.call_of(client.peer.address, &client.login, call, began.into_std(), failure);
+                audit.call(client.peer.address, &client.login, call, began.into_std(), failure);
             }
             answer
         }

@@ -102,20 +102,8 @@ impl Audit {
     }
 
     /// Records a call that ran outside of a session, such as a backup or a subscription. `call`
-    /// names it, without secrets.
+    /// names it, without secrets. `module` is empty unless the client has named one.
     pub fn call(
-        &self,
-        address: IpAddr,
-        login: &Login,
-        call: &str,
-        began: Instant,
-        failure: Option<&Failure>,
-    ) {
-        self.call_of(address, login, ("", call), began, failure);
-    }
-
-    /// Works as [`call`](Self::call), for a call of the module that the client has named.
-    pub fn call_of(
         &self,
         address: IpAddr,
         login: &Login,

@@ -35,7 +35,7 @@ pub(crate) async fn require(
     let began = std::time::Instant::now();
     let login = with_recent_roles(sessions, login, privileges).await;
     let checked = check_all(&sessions.logins().accounts(), &login.caller, privileges);
-    sessions.audit().call(peer.address, &login, call, began, checked.as_ref().err());
+    sessions.audit().call(peer.address, &login, ("", call), began, checked.as_ref().err());
     checked.map(|()| login)
 }
 

@@ -94,6 +94,7 @@ use crate::proto::cluster::StatusResponse;
 use crate::raft::{NodeStatus, StageCounts};
 use crate::security::{Tls, TlsStatus};
 use crate::session::{BackupHold, Sessions};
+pub use crate::state_machine::ModuleStanding;
 use crate::storage::log::WriteCounters;
 use crate::types::{Caller, ClusterId, Frontend, Level, NodeId, Rejection};
 
@@ -272,7 +273,7 @@ pub struct FrontendStatus {
     /// The level in force.
     pub level: Level,
     /// The active modules.
-    pub modules: Vec<crate::state_machine::ModuleStanding>,
+    pub modules: Vec<ModuleStanding>,
     /// The parts of this program that are not in force yet.
     pub waiting: crate::cluster::upgrade::Waiting,
 }

@@ -71,6 +71,6 @@ pub(super) async fn describe(
         });
 
     let call = (choice.module.as_str(), "DescribeModule");
-    sessions.audit().call_of(peer.address, &login, call, began, described.as_ref().err());
+    sessions.audit().call(peer.address, &login, call, began, described.as_ref().err());
     answer(sessions, described)
 }

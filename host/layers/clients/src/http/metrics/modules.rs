@@ -1,7 +1,7 @@
 //! The metrics about each active module.
 
 use super::Text;
-use crate::state_machine::ModuleStanding;
+use crate::session::ModuleStanding;
 
 pub(super) fn of_modules(modules: &[ModuleStanding], text: &mut Text) {
     let metric = "quorate_module_active";
