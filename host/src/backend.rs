@@ -49,7 +49,7 @@ use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
 use crate::session::{ActiveModule, Application, Step};
-use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
+use crate::session::{Answer, Backend, Sessions, Statement, StatementContext, keep_with};
 use crate::types::Caller;
 use crate::wasm::lower_priority;
 
@@ -188,13 +188,13 @@ impl Backend for Services {
             .then(|| self.await_first_module(context.deadline));
         let changes = statement.may_change();
         let step = match statement {
-            Statement::Module(Request::Text(text)) => {
-                match browse::Question::of(&text, context.database.as_deref()) {
-                    Some(question) => step(false, self.browse(context, text, question)),
-                    None => self.run_counted(context, Request::Text(text)).boxed(),
+            Statement::Module(request) => {
+                let database = context.database.as_deref();
+                match request.text().and_then(|text| browse::Question::of(text, database)) {
+                    Some(question) => step(false, self.browse(context, request, question)),
+                    None => self.run_counted(context, request).boxed(),
                 }
             }
-            Statement::Module(request) => self.run_counted(context, request).boxed(),
             Statement::Select(scope, sql) => step(changes, self.run_select(context, scope, sql)),
             Statement::Cluster(statement) => step(changes, self.run_cluster(context, statement)),
             Statement::Lifecycle(statement) => {
@@ -227,12 +227,12 @@ impl Backend for Services {
         self.run_describe(context, scope, sql).boxed()
     }
 
-    fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
-        self.render_failure(None, failure).boxed()
-    }
-
-    fn http_failure_of(&self, name: &str, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
-        self.render_failure(Some(name.to_owned()), failure).boxed()
+    fn http_failure<'a>(
+        &'a self,
+        module: Option<&'a str>,
+        failure: Failure,
+    ) -> BoxFuture<'a, Option<HttpAnswer>> {
+        self.render_failure(module, failure).boxed()
     }
 
     fn has_path(&self, name: &str) -> bool {
@@ -256,7 +256,7 @@ impl Backend for Services {
         context: StatementContext,
         path: &'static str,
     ) -> BoxFuture<'_, Result<bool, Failure>> {
-        async move { self.module_has_route(&context, "POST", path).await }.boxed()
+        self.module_has_post_route(context, path).boxed()
     }
 
     fn active_modules(&self, caller: &Caller) -> Vec<ActiveModule> {

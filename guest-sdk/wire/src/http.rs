@@ -21,14 +21,6 @@ pub struct HttpRequest {
 }
 codec!(struct HttpRequest { method, path, query, headers, body });
 
-/// Returns the method and the path of a packed request, without a copy of its body.
-#[doc(hidden)]
-pub fn method_and_path(packed: &[u8]) -> Option<(&str, &str)> {
-    let mut input = crate::Reader::new(packed);
-    let mut text = || std::str::from_utf8(input.bytes().ok()?).ok();
-    Some((text()?, text()?))
-}
-
 /// A header of an HTTP request or answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Header {

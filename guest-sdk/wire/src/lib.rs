@@ -49,8 +49,6 @@ pub use codec::Codec;
 pub use delegation::{Delegation, KeyScope, S3Request};
 pub use describe::{Description, Limits, Relation, RelationColumn, RelationName, StatementKind};
 pub use errors::ErrorCode;
-#[doc(hidden)]
-pub use http::method_and_path;
 pub use http::{BodyPart, Header, HttpAnswer, HttpRequest, percent_decode, percent_encode};
 pub use listing::{Listing, SortKey};
 pub use pack::{DecodeError, Reader, Writer};

@@ -31,7 +31,7 @@ impl Services {
     pub(super) async fn browse(
         &self,
         context: StatementContext,
-        text: String,
+        request: Request,
         question: Question,
     ) -> Result<Answer, Failure> {
         // The modules that were asked, and those of them that have no such statement.
@@ -44,7 +44,7 @@ impl Services {
             }
             drop(view);
             let turn = StatementContext { module: module.clone(), ..context.clone() };
-            let result = self.run_module(turn, Request::Text(text.clone())).await;
+            let result = self.run_module(turn, &request).await.map(|step| step.answer);
             let view = self.cluster.machine().view();
             let failure = match result {
                 Ok(mut answer) => {

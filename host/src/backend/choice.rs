@@ -7,7 +7,6 @@ use quorate_wire::{Failure, Reply, errors};
 use tokio::time::{Instant, timeout};
 
 use super::Services;
-use super::evaluator::Evaluator;
 use super::permission::check_module;
 use crate::cluster::modules::shares::{Admitted, CommandSize, UserShare};
 use crate::session::{Answer, StatementContext};
@@ -83,17 +82,8 @@ impl Services {
         let _ = timeout(FIRST_MODULE_TIME.min(left / 2), activated).await;
     }
 
-    /// Returns the evaluator for the module with this name, or for the default module.
-    pub(super) fn evaluator_of(&self, name: Option<&str>) -> Result<Arc<Evaluator>, Failure> {
-        if name.is_none() {
-            return Ok(Arc::clone(&self.evaluator));
-        }
-        let view = self.cluster.machine().view();
-        self.evaluator.of(&view, view.module(name))
-    }
-
     /// Returns the share of the caller. A module beside has one share for all its users.
-    pub(super) fn user_share(&self, context: &StatementContext) -> Option<Arc<UserShare>> {
+    fn user_share(&self, context: &StatementContext) -> Option<Arc<UserShare>> {
         let is_beside = |name| beside(&self.cluster.machine().view(), Some(name)).is_some();
         let is_beside = context.module.as_deref().is_some_and(is_beside);
         if is_beside { None } else { self.cluster.user_share(&context.caller) }

@@ -8,8 +8,11 @@ mod counted;
 mod decide;
 mod documents;
 mod failures;
+mod keys;
 mod own_routes;
+mod plan;
 mod queue;
+mod resolve;
 mod stages;
 mod turns;
 
@@ -21,12 +24,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_sql::{begins_with_any, quote_string, redacted};
-use quorate_wire::{Codec, Failure, Reply, errors, method_and_path};
+use quorate_wire::{Codec, Failure, Reply, errors};
 use tokio::time::{Instant, timeout_at};
 
 use self::documents::Written;
-use self::failures::rejected;
+use self::failures::{aborted, rejected};
+pub(super) use self::failures::{rendered, trapped};
 pub(super) use self::own_routes::FreePaths;
+pub(super) use self::resolve::{RequestKind, ResolvedRequest};
 use self::stages::{PendingCommand, StagedRequest};
 use self::turns::Progress;
 use super::Services;
@@ -62,11 +67,9 @@ enum Ended {
 
 /// Returns the effect of a request on a full disk, for a module that declares no such effects.
 fn undeclared_room(request: &Request) -> Room {
-    match request {
-        Request::Text(text) => contract::undeclared_room_of_statement(text),
-        Request::Http(packed) => method_and_path(packed)
-            .map_or(Room::Takes, |(method, _)| contract::undeclared_room_of_method(method)),
-        Request::Bytes(_) => Room::Takes,
+    match request.text() {
+        Some(text) => contract::undeclared_room_of_statement(text),
+        None => request.method().map_or(Room::Takes, contract::undeclared_room_of_method),
     }
 }
 
@@ -79,7 +82,7 @@ fn proposal(
     deadline: Instant,
 ) -> impl Future<Output = Proposed> + use<> {
     let (cluster, caller) = (cluster.clone(), context.caller.clone());
-    let is_http = matches!(request, Request::Http(_));
+    let is_http = request.is_http();
     async move {
         let node = cluster.node();
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
@@ -93,22 +96,12 @@ impl Services {
     pub(super) async fn run_module(
         &self,
         context: StatementContext,
-        request: Request,
-    ) -> Result<Answer, Failure> {
-        self.run_step(context, request).await.map(|step| step.answer)
-    }
-
-    /// Works as [`run_module`](Self::run_module), and tells whether a command has run.
-    pub(super) async fn run_step(
-        &self,
-        context: StatementContext,
-        request: Request,
+        request: &Request,
     ) -> Result<Step, Failure> {
         let mut epilogue = None;
-        let text = if let Request::Text(text) = &request { Some(text.clone()) } else { None };
         let mut answer = self.run_stages(&context, request, &mut epilogue).await;
-        if let Some(text) = text {
-            answer = answer.map_err(|failure| self.with_other_module(&context, &text, failure));
+        if let Some(text) = request.text() {
+            answer = answer.map_err(|failure| self.with_other_module(&context, text, failure));
         }
         if let Ok(step) = &mut answer {
             self.add_position(&context, &mut step.answer);
@@ -131,7 +124,8 @@ impl Services {
             ..StatementContext::without_session(deadline)
         };
         let mut further = None;
-        let stages = self.run_stages(&context, Request::Text(statement), &mut further);
+        let request = Request::of_text(statement);
+        let stages = self.run_stages(&context, &request, &mut further);
         if let Ok(Err(failure)) = timeout_at(deadline, stages).await {
             tracing::debug!("an epilogue has failed: {failure}");
         }
@@ -187,11 +181,11 @@ impl Services {
     async fn run_stages(
         &self,
         context: &StatementContext,
-        request: Request,
+        request: &Request,
         epilogue: &mut Option<String>,
     ) -> Result<Step, Failure> {
         let progress = Progress::default();
-        let is_http = matches!(request, Request::Http(_));
+        let is_http = request.is_http();
         let mut stages =
             pin!(StagedRequest::new(self, context, request, &progress, epilogue).run());
         let mut answer = pin!(poll_fn(|waker| {
@@ -311,7 +305,14 @@ impl Services {
                 let failure = Failure { message: failure.message, ..rejected(request, rejection) };
                 Ok(match rejection {
                     Rejection::OutOfFuel => Ended::OutOfFuel(failure),
-                    Rejection::Aborted => Ended::Refused(self.aborted(context, request, failure)),
+                    Rejection::Aborted => {
+                        let view = self.cluster.machine().view();
+                        Ended::Refused(aborted(
+                            view.module(context.module.as_deref()),
+                            request,
+                            failure,
+                        ))
+                    }
                     _ => Ended::Refused(failure),
                 })
             }

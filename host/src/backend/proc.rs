@@ -101,9 +101,8 @@ impl Services {
             Place::Root => return Ok(self.here(root(schema.is_some()))),
             Place::Catalogs => {
                 schema.ok_or_else(unknown)?;
-                return self
-                    .run_module(context, Request::Text(ContractStatement::ListCatalogs.to_string()))
-                    .await;
+                let show = Request::of_text(ContractStatement::ListCatalogs.to_string());
+                return Ok(self.run_module(context, &show).await?.answer);
             }
             Place::Overview(overview) => {
                 let schema = schema.ok_or_else(unknown)?;
@@ -146,11 +145,12 @@ impl Services {
             (Found::List(rows), _) => Ok(Answer { lsn, ..self.here(rows) }),
             (Found::Table(name), Place::Partitions { temporary, .. }) => {
                 let kind = if temporary { "TEMPORARY PARTITIONS" } else { "PARTITIONS" };
-                let show = Request::Text(format!("SHOW {kind} FROM {name}"));
-                self.run_module(context, show).await
+                let show = Request::of_text(format!("SHOW {kind} FROM {name}"));
+                Ok(self.run_module(context, &show).await?.answer)
             }
             (Found::Table(name), Place::IndexSchema(..)) => {
-                self.run_module(context, Request::Text(format!("DESC {name}"))).await
+                let describe = Request::of_text(format!("DESC {name}"));
+                Ok(self.run_module(context, &describe).await?.answer)
             }
             (Found::Table(_), _) => {
                 let nodes = ["partitions", "temp_partitions", "index_schema"];

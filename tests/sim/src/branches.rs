@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use quorate::session::Request;
+use quorate::wasm::Request;
 use quorate_wire::{Body, Reply, Value as Cell, errors};
 use serde_json::{Value, json};
 use tokio::time::sleep;

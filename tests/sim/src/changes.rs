@@ -9,9 +9,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate::session::Request;
 use quorate::storage::Identity;
 use quorate::types::{FrontendKind, NodeId};
+use quorate::wasm::Request;
 use quorate_wire::{Failure, errors};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 

@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use quorate::session::Request;
+use quorate::wasm::Request;
 use quorate_avro::manifests::{self, ADDED, File};
 use serde_json::Value;
 use tokio::time::sleep;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use kv::Response;
 use parking_lot::Mutex;
-use quorate::session::Request;
 use quorate::types::Lsn;
+use quorate::wasm::Request;
 use quorate_wire::{Body, Failure, Reply};
 use tokio::time::{sleep, timeout};
 

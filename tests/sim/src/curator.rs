@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use quorate::session::Request;
+use quorate::wasm::Request;
 use tokio::time::sleep;
 
 use super::engines::snapshots;

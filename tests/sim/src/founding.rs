@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate::cluster::membership::bootstrap::founder;
-use quorate::session::Request;
 use quorate::storage::Identity;
 use quorate::types::{Caller, HostCommand, Lsn, MembershipChange, NodeId};
+use quorate::wasm::Request;
 use quorate_wire::Failure;
 use tokio::time::{Instant, sleep};
 

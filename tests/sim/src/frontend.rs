@@ -24,12 +24,12 @@ use quorate::config::{Config, DynamicConfig, Setting};
 use quorate::raft::{ExecutionMode, NodeOptions, Profile, Timing};
 use quorate::server::DiskSpace;
 use quorate::server::assemble::{Assembly, Decorator, Parts, assemble};
-use quorate::session::{Audit, HttpReply, Request, Session, Sessions};
+use quorate::session::{Audit, HttpReply, Session, Sessions};
 use quorate::state_machine::ROOT_USER;
 use quorate::storage::log::{Log, LogOptions};
 use quorate::storage::{Identity, Note};
 use quorate::types::{Address, BatchHeader, Frontend, FrontendKind, Ports};
-use quorate::wasm::Runtime;
+use quorate::wasm::{Request, Runtime};
 use quorate_wire::{BodyPart, Codec, Failure, HttpAnswer, HttpRequest, Reply};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
@@ -122,7 +122,7 @@ async fn serve(
             Request::Text(sql) => session.execute(&sql).await,
             Request::Bytes(request) => session.execute_bytes(request).await,
             Request::Http(packed) => match HttpRequest::unpack(&packed) {
-                Ok(request) => Ok(reply(session.execute_http(&request).await)),
+                Ok(request) => Ok(reply(session.execute_http(request).await)),
                 Err(error) => panic!("a simulated client sent no HTTP request: {error}"),
             },
         };

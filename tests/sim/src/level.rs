@@ -114,12 +114,12 @@ impl Backend for Watching {
         self.inner.describe(context, scope, sql)
     }
 
-    fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
-        self.inner.http_failure(failure)
-    }
-
-    fn http_failure_of(&self, name: &str, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
-        self.inner.http_failure_of(name, failure)
+    fn http_failure<'a>(
+        &'a self,
+        module: Option<&'a str>,
+        failure: Failure,
+    ) -> BoxFuture<'a, Option<HttpAnswer>> {
+        self.inner.http_failure(module, failure)
     }
 
     fn has_path(&self, name: &str) -> bool {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate::session::Request;
+use quorate::wasm::Request;
 use tokio::time::sleep;
 
 use super::clients::ask;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::session::Request;
+use quorate::wasm::Request;
 use tokio::time::sleep;
 
 use super::clients::ask_within;

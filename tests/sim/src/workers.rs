@@ -12,7 +12,7 @@ use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
 use quorate::documents::{DocumentStore, StoreError};
-use quorate::session::Request;
+use quorate::wasm::Request;
 use quorate_lake::statements::{Reading, Statements, refusal};
 use quorate_lake::worker::{
     Cluster, Ending, Engines, Event, Kind, Outcome, Parts, Settings, Task, Worker,

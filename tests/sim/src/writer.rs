@@ -10,8 +10,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate::documents::{DocumentStore, Location};
-use quorate::session::Request;
 use quorate::types::Lsn;
+use quorate::wasm::Request;
 use quorate_wire::{
     Body, BodyPart, Codec, Failure, Header, HttpRequest, Reply, Value as Cell, unpack_rows,
 };

@@ -95,7 +95,7 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
         Some(reason) => (HttpReply::text(FORBIDDEN, &reason), None),
         None => match reply(&*services, &peer, origin.as_ref(), request).await {
             Ok(answer) => answer,
-            Err(failure) => (sessions.http_failure_at(target.path(), failure).await, None),
+            Err(failure) => (sessions.http_failure(target.path(), failure).await, None),
         },
     };
     if let Some(hint) = hint.flatten() {
@@ -164,7 +164,7 @@ async fn reply(
     {
         return Ok(replied);
     }
-    Ok((session.execute_http(&request).await, None))
+    Ok((session.execute_http(request).await, None))
 }
 
 /// Answers a route of the host, unless the module answers that path itself.
@@ -175,7 +175,9 @@ async fn own_reply(
     request: &HttpRequest,
 ) -> Result<Option<Replied>, Failure> {
     let began = Instant::now();
-    let Some(application) = session.application_at(route, request).await? else { return Ok(None) };
+    let Some(application) = session.application(request, Some(route)).await? else {
+        return Ok(None);
+    };
     let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
     let of_json =
         |json: String| (vec![header("content-type", "application/json")], vec![json.into()], None);

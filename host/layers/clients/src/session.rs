@@ -50,6 +50,7 @@ mod local;
 mod permission;
 mod prepared;
 mod relations;
+mod request;
 mod running;
 mod services;
 mod sessions;
@@ -72,7 +73,7 @@ use answer::Transaction;
 pub(crate) use application::HostRoute;
 pub use application::{ActiveModule, Application, BATCH_CALLS_MAX, BATCH_PATH, types_in};
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
-pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
+pub use backend::{Answer, Backend, Consistency, Statement, StatementContext};
 pub use backups::{BackupHold, BackupStatus, SAVE};
 use diagnostics::Diagnostics;
 pub use diagnostics::shortened;
@@ -90,6 +91,7 @@ use prepared::Prepared;
 pub(crate) use prepared::unknown as unknown_statement;
 use quorate_wire::{Failure, Place, SessionChange, Value, errors};
 pub use relations::relations;
+pub use request::{Call, Request, SentKey, json_text};
 use running::Running;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,

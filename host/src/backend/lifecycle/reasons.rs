@@ -11,7 +11,6 @@ use crate::backend::{Services, blocking};
 use crate::session::StatementContext;
 use crate::state_machine::{MachineView, Migration, TrapSite};
 use crate::types::{AckPolicy, Caller, Lsn, Outcome, Rejection, wording};
-use crate::wasm::ReadError;
 
 /// Stands for a reason that this frontend does not have.
 const UNKNOWN: &str = "CHECK MODULE shows the reason";
@@ -39,15 +38,6 @@ impl Services {
             append(&mut failure.message, &reason);
         }
         failure
-    }
-
-    /// Returns the error for a failed evaluation.
-    pub(in crate::backend) fn unevaluated(
-        &self,
-        context: &StatementContext,
-        error: &ReadError,
-    ) -> Failure {
-        error.failure_for(self.sees_panics(context))
     }
 
     /// Names the voters that cannot acknowledge the module of a refused order, and the way out.

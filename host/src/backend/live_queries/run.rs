@@ -4,18 +4,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use quorate_wire::{Body, BodyPart, Codec, Failure, Header, HttpAnswer, HttpRequest, Reply};
-use quorate_wire::{errors, pack_rows};
+use quorate_wire::{Body, BodyPart, Codec, Failure, HttpAnswer, Reply, errors, pack_rows};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::WatchedModule;
 use super::turns::{self, Lane, QUICK_COST, WAITING_DISCOUNT};
 use crate::backend::choice::chosen;
-use crate::backend::lifecycle::reasons::sees_panics;
+use crate::backend::module::{RequestKind, ResolvedRequest, rendered, trapped};
 use crate::backend::relations::Snapshot;
 use crate::query::{self, Held, Memory, Scope};
-use crate::session::{LiveQuery, LiveResult, QueryKind, Request, StatementContext};
+use crate::session::{
+    Call, LiveQuery, LiveResult, QueryKind, Request, StatementContext, shortened,
+};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, Lsn, ReadRecorder, Reads};
 use crate::wasm::{ClientSession, Evaluation, ReadError, thread_time};
@@ -100,13 +101,20 @@ impl Execution {
         let is_quick = self.lane == Lane::Quick;
         let time_max = if is_quick { QUICK_COST * WAITING_DISCOUNT } else { RUN_TIME_MAX };
         let (deadline, thread_began) = (began.into_std() + time_max, thread_time());
-        let active = chosen(&self.view, &self.caller, Some(&self.module.name))?;
+        let module = Some(self.module.name.as_str());
         let time_us = self.view.time_us().max(self.module.cluster.now_us());
-        let answered = match &self.query.kind {
-            QueryKind::Call { name, arguments } => {
-                self.call(active, (name, arguments), (&recorder, time_us), deadline)
+        let (active, answered) = match &self.query.kind {
+            QueryKind::Call(call) => {
+                let request = Request::from(call.clone());
+                let resolved =
+                    ResolvedRequest::new(self.view.clone(), &self.caller, module, &request)?;
+                let answered = self.call(&resolved, &request, (&recorder, time_us), deadline);
+                (resolved.active, answered)
             }
-            QueryKind::Select { scope, sql } => self.select((scope, sql), &recorder, deadline),
+            QueryKind::Select { scope, sql } => {
+                let active = chosen(&self.view, &self.caller, module)?.clone();
+                (active, self.select((scope, sql), &recorder, deadline))
+            }
         };
         let cost = turns::cost(thread_time().saturating_sub(thread_began), began.elapsed());
         if is_quick && answered.is_err() && cost >= QUICK_COST {
@@ -125,7 +133,7 @@ impl Execution {
                 let failure = self.failure(&error, &mut reads);
                 let passing = [errors::TIMEOUT, errors::MEMORY_LIMIT, errors::OUT_OF_MEMORY];
                 may_pass = passing.iter().any(|code| code.is(&failure));
-                self.rendered(active, failure)
+                self.result_of_failure(&active, failure)
             }
         };
         let result = self.charged(result, &reads).unwrap_or_else(|full| {
@@ -153,34 +161,28 @@ impl Execution {
         }))
     }
 
-    /// Sends the module the request with which a client would call the query.
+    /// Lets the module answer a query of its service.
     fn call(
         &self,
-        active: &Active,
-        (name, arguments): (&str, &[u8]),
+        resolved: &ResolvedRequest,
+        request: &Request,
         (recorder, time_us): (&Arc<ReadRecorder>, u64),
         deadline: std::time::Instant,
     ) -> Result<LiveResult, ReadError> {
-        check_query(active, name)?;
-        let request = HttpRequest {
-            method: "POST".to_owned(),
-            path: format!("/{name}"),
-            query: String::new(),
-            headers: vec![Header { name: "content-type".into(), value: "application/json".into() }],
-            body: arguments.to_vec(),
-        };
-        let view = self.view.recording(Arc::clone(recorder));
+        let name = request.call().map_or("", Call::name);
+        check_query(resolved, name)?;
+        let active = &resolved.active;
+        let view = resolved.view.recording(Arc::clone(recorder));
         let mut call = view.read_call_of(active, self.caller.clone(), deadline, &Cancel::default());
         call.processor_time = (self.lane == Lane::Quick).then_some(QUICK_COST);
         call.context.time_us = time_us;
         call.context.seed = self.module.cluster.environment().seed();
 
         let session = ClientSession { id: 0, database: None };
-        let result =
-            match active.module.evaluate(call, &session, &Request::Http(request.pack()), &[])? {
-                Evaluation::Reply(Reply { body: Body::Http(answer), .. }) => result_of(&answer),
-                _ => None,
-            };
+        let result = match active.module.evaluate(call, &session, request.for_sandbox(), &[])? {
+            Evaluation::Reply(Reply { body: Body::Http(answer), .. }) => result_of(&answer),
+            _ => None,
+        };
         result.ok_or_else(|| {
             let message = format!("'{name}' does not answer with JSON, so it cannot be watched");
             Failure::of(errors::UNSUPPORTED, message).into()
@@ -224,7 +226,7 @@ impl Execution {
             ReadError::Trap(_) => {
                 // Only some callers may see the text of a panic.
                 (reads.has_caller, reads.has_accounts) = (true, true);
-                let failure = error.failure_for(sees_panics(&self.view, &self.caller));
+                let failure = trapped(&self.view, &self.caller, error);
                 Failure::of(errors::MODULE_ABORTED, failure.message)
             }
             ReadError::Deadline => {
@@ -239,19 +241,12 @@ impl Execution {
     }
 
     /// Lets the module choose the status of an error, as it does for a plain query.
-    fn rendered(&self, active: &Active, failure: Failure) -> LiveResult {
-        // The SDK of release 0.4.0 does not know this code.
-        if errors::MODULE_ABORTED.is(&failure) {
-            return LiveResult::of_failure(500, failure);
-        }
+    fn result_of_failure(&self, active: &Active, failure: Failure) -> LiveResult {
+        let failure = shortened(failure);
         let deadline = std::time::Instant::now() + RUN_TIME_MAX;
-        let call = self.view.read_call_of(active, Caller::root(), deadline, &Cancel::default());
-        let answer = active.module.http_failure(call, &crate::session::shortened(failure.clone()));
-        let rendered = answer.ok().filter(|answer| answer.status >= 400);
-        rendered
-            .as_ref()
-            .and_then(result_of)
-            .unwrap_or_else(|| LiveResult::of_failure(500, failure))
+        let answer = rendered(&self.view, active, &failure, deadline).ok();
+        let result = answer.filter(|answer| answer.status >= 400).as_ref().and_then(result_of);
+        result.unwrap_or_else(|| LiveResult::of_failure(500, failure))
     }
 
     /// Charges the memory of a result and of its read set.
@@ -265,15 +260,15 @@ impl Execution {
 }
 
 /// Refuses a call that the active version does not have as a query.
-fn check_query(active: &Active, name: &str) -> Result<(), Failure> {
-    let calls = active.module.api().map_or(&[][..], |api| &api.calls);
-    match calls.iter().find(|call| call.name == name) {
-        Some(call) if call.is_command => {
+fn check_query(resolved: &ResolvedRequest, name: &str) -> Result<(), Failure> {
+    match resolved.kind {
+        RequestKind::Query => Ok(()),
+        RequestKind::Command => {
             let message = format!("'{name}' is a command; only a query can be watched");
             Err(Failure::of(errors::INVALID_ARGUMENT, message))
         }
-        Some(_) => Ok(()),
-        None => {
+        RequestKind::Batch | RequestKind::Undeclared => {
+            let calls = resolved.active.module.api().map_or(&[][..], |api| &api.calls);
             let queries = calls.iter().filter(|call| !call.is_command);
             let names = queries.map(|call| call.name.as_str()).collect::<Vec<_>>().join(", ");
             let message = format!("there is no query '{name}'; there are: {names}");

@@ -4,12 +4,10 @@
 //! calls.
 
 use std::fmt;
-use std::sync::Arc;
 
+use bytes::Bytes;
 use quorate_wire::api::failure_json;
-use quorate_wire::{
-    Api, Body, BodyPart, Codec, Failure, HttpAnswer, HttpRequest, Reply, errors, method_and_path,
-};
+use quorate_wire::{Body, BodyPart, Codec, Failure, HttpAnswer, Reply, errors};
 use serde::de::{self, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -18,11 +16,12 @@ use tokio::task::coop::consume_budget;
 use super::Services;
 use super::application::index_is_missing;
 use super::decide::Evaluated;
-use super::failures::rejected;
-use crate::backend::choice::chosen;
-use crate::session::{BATCH_CALLS_MAX, BATCH_PATH, Request, StatementContext, shortened};
+use super::failures::{aborted, rejected};
+use super::resolve::{RequestKind, ResolvedRequest};
+use crate::session::{BATCH_CALLS_MAX, Call, Request, StatementContext, json_text, shortened};
+use crate::state_machine::MachineView;
 use crate::types::{
-    BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Feature, Lsn, Outcome, Rejection,
+    BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Feature, Outcome, Rejection,
 };
 
 /// Maximum number of characters of an unknown name in an error.
@@ -76,116 +75,70 @@ struct CallBody<'a> {
     arguments: Option<&'a RawValue>,
 }
 
-/// Returns the method of a request for the route of batches, if a module with this interface has
-/// that route.
-fn batch_method<'r>(api: &Api, request: &'r Request) -> Option<&'r str> {
-    let Request::Http(packed) = request else { return None };
-    let (method, path) = method_and_path(packed)?;
-    (api.has_idempotency_keys && !api.calls.is_empty() && path == BATCH_PATH).then_some(method)
-}
-
-/// Returns whether a request to a module with this interface is a batch.
-pub(super) fn is_batch(api: &Api, request: &Request) -> bool {
-    batch_method(api, request) == Some("POST")
-}
-
 fn invalid(message: String) -> Failure {
     Failure::of(errors::INVALID_ARGUMENT, message)
 }
 
 fn parse(body: &[u8]) -> Result<BatchBody<'_>, Failure> {
-    // Editors on Windows begin a file with a byte order mark.
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-    serde_json::from_slice(body).map_err(|error| {
+    let read = |text| serde_json::from_str(text).map_err(|error| error.to_string());
+    json_text(body).and_then(read).map_err(|reason| {
         let form = r#"{"atomic": false, "calls": [{"call": NAME, "arguments": {..}}, ..]}"#;
-        invalid(format!("a batch has the form {form}: {error}"))
+        invalid(format!("a batch has the form {form}: {reason}"))
     })
 }
 
-/// Returns one call of a batch as a request of its own, with the headers of the batch.
-fn request_of(api: &Api, of_batch: &HttpRequest, call: &CallBody<'_>) -> Result<Request, Failure> {
-    match api.call(&call.call) {
-        Some(declared) if declared.is_command => {}
-        Some(query) => {
-            let name = &query.name;
-            return Err(invalid(format!("'{name}' is a query; a batch has only commands")));
+/// Resolves one call of a batch as a request of its own, in the state of the batch.
+fn resolve_call(
+    context: &StatementContext,
+    view: &MachineView,
+    request: &Request,
+) -> Result<ResolvedRequest, Failure> {
+    let module = context.module.as_deref();
+    let resolved = ResolvedRequest::new(view.clone(), &context.caller, module, request)?;
+    let name = request.call().map_or("", Call::name);
+    match resolved.kind {
+        RequestKind::Command => Ok(resolved),
+        RequestKind::Query => {
+            Err(invalid(format!("'{name}' is a query; a batch has only commands")))
         }
-        None => {
+        RequestKind::Batch | RequestKind::Undeclared => {
             // The log gets this message, so a long name must not make it long.
-            let name: String = call.call.chars().take(NAME_CHARACTERS_MAX).collect();
-            return Err(Failure::of(errors::NOT_FOUND, format!("there is no command '{name}'")));
+            let name: String = name.chars().take(NAME_CHARACTERS_MAX).collect();
+            Err(Failure::of(errors::NOT_FOUND, format!("there is no command '{name}'")))
         }
     }
-    let request = HttpRequest {
-        method: of_batch.method.clone(),
-        path: format!("/{}", call.call),
-        query: of_batch.query.clone(),
-        headers: of_batch.headers.clone(),
-        body: call.arguments.map_or("", RawValue::get).into(),
-    };
-    Ok(Request::Http(request.pack()))
 }
 
-/// The relation of a request to the route of batches.
-pub(super) enum BatchRoute {
-    /// The request is for the module.
-    Other,
-    Batch,
-    /// The request has another method than POST, and gets this answer from the state with this LSN.
-    WrongMethod(Reply, Lsn),
+/// Returns the answer to a request for the path of batches with another method than POST.
+pub(super) fn wrong_method() -> Reply {
+    let failure = Failure::of(errors::INVALID_REQUEST, "send a batch with POST");
+    Reply::http(HttpAnswer::json(405, failure_json(&failure)).with_header("allow", "POST"))
 }
 
 impl Services {
-    /// Returns whether a request goes to the route of batches of the chosen module.
-    pub(super) async fn batch_route(
-        &self,
-        context: &StatementContext,
-        request: &Request,
-    ) -> Result<BatchRoute, Failure> {
-        let view = self.cluster.machine().view();
-        let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
-        let Some(method) = api.and_then(|api| batch_method(api, request)) else {
-            return Ok(BatchRoute::Other);
-        };
-
-        // This also refuses a user who may not use the module, before the answer 405.
-        if self.module_has_route(context, method, BATCH_PATH).await? {
-            return Ok(BatchRoute::Other);
-        }
-        if method == "POST" {
-            return Ok(BatchRoute::Batch);
-        }
-        let failure = Failure::of(errors::INVALID_REQUEST, "send a batch with POST");
-        let answer = HttpAnswer::json(405, failure_json(&failure)).with_header("allow", "POST");
-        Ok(BatchRoute::WrongMethod(Reply::http(answer), view.lsn()))
-    }
-
     /// Evaluates all calls of a batch on one state, so that one version of the module makes all
     /// commands. The command of the result has the packed batch.
     pub(super) async fn evaluate_batch(
         &self,
         context: &StatementContext,
-        request: &Request,
-    ) -> Result<(Evaluated, CallBatch), Failure> {
-        let view = self.cluster.machine().view();
-        let active = chosen(&view, &context.caller, context.module.as_deref())?;
-        let (Request::Http(packed), Some(api)) = (request, active.module.api()) else {
-            return Err(rejected(request, Rejection::ModuleChanged));
-        };
+        batch: &Call,
+        resolved: &ResolvedRequest,
+    ) -> Result<Evaluated, Failure> {
+        let view = &resolved.view;
         if !view.level().has(Feature::Batches) {
             let level = Feature::Batches.level();
             let message = format!("batches need cluster version {level}; run `quorate upgrade`");
             return Err(Failure::of(errors::UNSUPPORTED, message));
         }
-        let http = HttpRequest::unpack(packed)
-            .map_err(|error| Failure::of(errors::MALFORMED, error.to_string()))?;
-        let body = parse(&http.body)?;
+        let body = parse(batch.json().unwrap_or_default())?;
 
-        let mut whole = Evaluated::of_no_calls(view.clone(), active.digest);
+        let mut whole = Evaluated::of_no_calls(resolved.clone());
         let (mut calls, mut bytes) = (Vec::with_capacity(body.calls.len()), 0);
-        for call in &body.calls {
-            let command = match request_of(api, &http, call) {
-                Ok(request) => self.evaluate_call(context, Arc::new(request), &mut whole).await?,
+        for CallBody { call, arguments } in body.calls {
+            let arguments = Bytes::copy_from_slice(arguments.map_or("", RawValue::get).as_bytes());
+            let request = Request::from(batch.part_of_batch(call, arguments));
+            let command = match resolve_call(context, view, &request) {
+                Ok(part) => self.evaluate_call(context, &request, &part, &mut whole).await?,
                 Err(refusal) => Err(refusal),
             };
             let call =
@@ -206,8 +159,7 @@ impl Services {
             consume_budget().await;
         }
 
-        let batch = CallBatch { is_atomic: body.atomic, calls };
-        Ok((whole.with_command(batch.pack().into()), batch))
+        Ok(whole.with_batch(CallBatch { is_atomic: body.atomic, calls }))
     }
 
     /// Replaces the packed results in the reply to a batch by their JSON.
@@ -223,9 +175,11 @@ impl Services {
             Failure::of(errors::OUTCOME_UNKNOWN, message)
         };
         let Body::Http(answer) = &mut reply.body else { return Err(unreadable()) };
+        let view = self.cluster.machine().view();
+        let result_of = |outcome| result_of(&view, context, request, outcome);
         let shown = match BatchResults::of_answer(answer).ok_or_else(unreadable)? {
             BatchResults::Each(outcomes) => {
-                let item = |outcome| match self.result_of(context, request, outcome) {
+                let item = |outcome| match result_of(outcome) {
                     Ok(json) => format!("{{\"result\":{json}}}"),
                     Err(failure) => failure_json(&failure),
                 };
@@ -233,13 +187,12 @@ impl Services {
                 HttpAnswer::json(200, format!("{{\"results\":[{}]}}", items.join(",")))
             }
             BatchResults::Undone { position, outcome } => {
-                let failure =
-                    self.result_of(context, request, outcome).err().ok_or_else(unreadable)?;
+                let failure = result_of(outcome).err().ok_or_else(unreadable)?;
                 let members = failure_json(&failure).split_off(1);
                 let json = format!("{{\"position\":{position},{members}");
 
                 // The module knows the status that the same call would have got alone.
-                let alone = self.render_failure(context.module.clone(), failure).await;
+                let alone = self.render_failure(context.module.as_deref(), failure).await;
                 let alone = alone.ok_or_else(unreadable)?;
                 HttpAnswer { body: vec![BodyPart::Bytes(json.into())], ..alone }
             }
@@ -250,26 +203,27 @@ impl Services {
         (answer.status, answer.body) = (shown.status, shown.body);
         Ok(())
     }
+}
 
-    /// Returns the JSON that a call has returned, or its error.
-    fn result_of(
-        &self,
-        context: &StatementContext,
-        request: &Request,
-        outcome: Outcome,
-    ) -> Result<String, Failure> {
-        match outcome {
-            Outcome::Applied(reply) => Ok(json_of(&reply).unwrap_or_else(|| "null".to_owned())),
-            Outcome::Refused(failure) => Err(shortened(failure)),
-            Outcome::Rejected(Rejection::Aborted) => {
-                Err(self.aborted(context, request, Rejection::Aborted.failure()))
-            }
-            // The call may have scanned a table in place of the index.
-            Outcome::Rejected(Rejection::OutOfFuel) if self.builds_index(context) => {
-                Err(index_is_missing())
-            }
-            Outcome::Rejected(rejection) => Err(rejected(request, rejection)),
+/// Returns the JSON that a call has returned, or its error.
+fn result_of(
+    view: &MachineView,
+    context: &StatementContext,
+    request: &Request,
+    outcome: Outcome,
+) -> Result<String, Failure> {
+    let module = context.module.as_deref();
+    match outcome {
+        Outcome::Applied(reply) => Ok(json_of(&reply).unwrap_or_else(|| "null".to_owned())),
+        Outcome::Refused(failure) => Err(shortened(failure)),
+        Outcome::Rejected(Rejection::Aborted) => {
+            Err(aborted(view.module(module), request, Rejection::Aborted.failure()))
         }
+        // The call may have scanned a table in place of the index.
+        Outcome::Rejected(Rejection::OutOfFuel) if view.builds_index(module) => {
+            Err(index_is_missing())
+        }
+        Outcome::Rejected(rejection) => Err(rejected(request, rejection)),
     }
 }
 

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate_wire::api::Call;
-use quorate_wire::{Api, Body, Failure, method_and_path};
+use quorate_wire::{Body, Failure};
 use tokio::time::Instant;
 
 use super::Services;
@@ -19,7 +18,7 @@ impl Services {
         request: Request,
     ) -> Result<Step, Failure> {
         let counted = CountedRequest::begin(self.cluster.machine(), &context, &request);
-        let answer = self.run_step(context, request).await;
+        let answer = self.run_module(context, &request).await;
         if let Some(counted) = counted {
             counted.end(&answer);
         }
@@ -40,7 +39,7 @@ impl CountedRequest {
     fn begin(machine: &Machine, context: &StatementContext, request: &Request) -> Option<Self> {
         let view = machine.view();
         let active = view.module(context.module.as_deref())?;
-        let call = active.module.api().and_then(|api| called(api, request));
+        let call = active.module.api().and_then(|api| request.declared_in(api));
         let counter = machine.call_counter(active.name(), call.map_or(OTHER_CALL, |it| &it.name));
         Some(Self { counter, began: Instant::now(), has_failed: true })
     }
@@ -58,17 +57,5 @@ impl CountedRequest {
 impl Drop for CountedRequest {
     fn drop(&mut self) {
         self.counter.note_request(self.began.elapsed(), self.has_failed);
-    }
-}
-
-/// Returns the call of a service that a request names. Only SQL ignores the case of the name.
-pub(super) fn called<'a>(api: &'a Api, request: &Request) -> Option<&'a Call> {
-    match request {
-        Request::Text(text) => {
-            let name = quorate_sql::called_name(text)?;
-            api.calls.iter().find(|call| call.name.eq_ignore_ascii_case(&name))
-        }
-        Request::Http(packed) => api.call(method_and_path(packed)?.1.strip_prefix('/')?),
-        Request::Bytes(_) => None,
     }
 }

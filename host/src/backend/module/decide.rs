@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_sql::redacted;
-use quorate_wire::{Codec, Failure, HttpAnswer, HttpRequest, Listing, Reply, errors};
+use quorate_wire::{Codec, Failure, HttpAnswer, Listing, Reply, errors};
 use tokio::time::Instant;
 
 use super::Services;
 use super::documents::{Reading, Written, within};
-use super::failures::{exceeded, lasting, passing};
-use crate::backend::choice::chosen;
+use super::failures::{aborted, exceeded, lasting, passing, rendered, trapped};
+use super::resolve::ResolvedRequest;
+use super::turns::TurnKey;
 use crate::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
 use crate::contract::PrefixedCall;
 use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
-use crate::types::{Caller, Cancel, Feature, ModuleDigest, Room};
+use crate::types::{CallBatch, Caller, Feature, ModuleDigest, Room};
 use crate::wasm::{
     Asked, ClientSession, Document, Evaluation, EvaluationNotes, Given, ReadError, Then,
 };
@@ -55,6 +55,10 @@ pub struct Decided {
     pub work: u64,
     /// The effect of a command on a full disk, if the module declares such effects.
     pub room: Option<Room>,
+    /// True for a command that the module has made from the request alone.
+    pub is_stateless: bool,
+    /// The calls, if the command is a batch.
+    pub batch: Option<CallBatch>,
 }
 
 /// The decision of a module about a request.
@@ -69,29 +73,30 @@ pub enum Decision {
 
 /// The result of one call of the module.
 pub struct Evaluated {
-    view: MachineView,
-    digest: ModuleDigest,
-    result: Result<Evaluation, ReadError>,
+    resolved: ResolvedRequest,
+    pub result: Result<Evaluation, ReadError>,
     asked: Asked,
     reading: Reading,
     work: u64,
     notes: EvaluationNotes,
     /// The write of exactly the documents in the result, if an earlier call has begun it.
     begun: Option<Tentative>,
+    /// The calls of a batch. Then the command in the result has the same in bytes.
+    batch: Option<CallBatch>,
 }
 
 impl Evaluated {
     /// Begins the evaluation of a batch, to which `evaluate_call` adds each call.
-    pub fn of_no_calls(view: MachineView, digest: ModuleDigest) -> Self {
+    pub fn of_no_calls(resolved: ResolvedRequest) -> Self {
         let notes = EvaluationNotes { room: None, is_stateless: true };
         let (result, asked, reading) =
             (Ok(Evaluation::Command(Bytes::new())), Asked::default(), Reading::default());
-        Self { view, digest, result, asked, reading, work: 0, notes, begun: None }
+        Self { resolved, result, asked, reading, work: 0, notes, begun: None, batch: None }
     }
 
     /// Ends the evaluation of a batch.
-    pub fn with_command(self, command: Bytes) -> Self {
-        Self { result: Ok(Evaluation::Command(command)), ..self }
+    pub fn with_batch(self, batch: CallBatch) -> Self {
+        Self { result: Ok(Evaluation::Command(batch.pack().into())), batch: Some(batch), ..self }
     }
 
     /// Turns a tentative write into the read that goes with it, and returns its documents.
@@ -126,8 +131,13 @@ impl Evaluated {
     }
 
     /// Returns the key whose turn the request must wait for. The result does not count then.
-    pub fn wanted_turn(&self) -> Option<Bytes> {
-        self.asked.turn.clone()
+    pub fn wanted_turn(&self) -> Option<TurnKey> {
+        self.asked.turn.clone().map(|key| TurnKey::new(&self.resolved.active, key))
+    }
+
+    /// Returns whether the result leads to a command.
+    pub fn has_command(&self) -> bool {
+        self.result.as_ref().ok().and_then(command_of).is_some()
     }
 
     /// Returns whether the module has made a command from the request alone. Any later state would
@@ -137,8 +147,14 @@ impl Evaluated {
         is_command && self.notes.is_stateless && self.reading.all.is_empty()
     }
 
+    /// Returns whether the request can go on although its state may be old: it only waits for a
+    /// turn, or `apply` checks all that it has read.
+    pub fn may_precede_barrier(&self) -> bool {
+        self.is_stateless_command() || self.asked.turn.is_some() || self.replaces_documents()
+    }
+
     /// Returns whether the module has read documents, and wants to write others for a command.
-    pub fn replaces_documents(&self) -> bool {
+    fn replaces_documents(&self) -> bool {
         let Ok(Evaluation::Write(writing)) = &self.result else { return false };
         let has_command = matches!(writing.then, Then::Command(_));
         has_command && !self.reading.all.is_empty() && !writing.documents.is_empty()
@@ -147,17 +163,10 @@ impl Evaluated {
 
 /// Returns a request as the program's log shows it, without passwords.
 pub fn excerpt(request: &Request) -> String {
-    let cut = |text: &str| match text.len() {
-        ..=EXCERPT_BYTES_MAX => text.to_owned(),
+    let text = request.summary();
+    match text.len() {
+        ..=EXCERPT_BYTES_MAX => text.into_owned(),
         _ => format!("{}..", &text[..text.floor_char_boundary(EXCERPT_BYTES_MAX)]),
-    };
-    match request {
-        Request::Text(text) => cut(&redacted(text)),
-        Request::Bytes(bytes) => format!("{} bytes", bytes.len()),
-        Request::Http(packed) => match HttpRequest::unpack(packed) {
-            Ok(request) => cut(&format!("{} {}", request.method, request.path)),
-            Err(error) => format!("an HTTP request that cannot be read: {error}"),
-        },
     }
 }
 
@@ -183,24 +192,27 @@ impl Services {
     pub(super) async fn evaluate_with_documents(
         &self,
         context: &StatementContext,
-        request: &Arc<Request>,
+        request: &Request,
+        resolved: &ResolvedRequest,
         turn: Option<Given>,
     ) -> Result<Evaluated, Failure> {
         let (turn, mut reading) = (turn.unwrap_or_default(), Reading::default());
-        let (mut view, mut rounds, mut begun) = (None, 0, None::<Tentative>);
+        let (mut rounds, mut begun) = (0, None::<Tentative>);
         let (environment, mut chance) = (self.cluster.environment(), Default::default());
         loop {
             // With the same time and seed, the module makes the same documents again.
             if begun.is_none() {
                 chance = (self.cluster.now_us(), environment.seed());
             }
+            // Each call sees the same state, so that commits of other clients cannot make the
+            // module ask for ever newer documents.
             let mut evaluated =
-                self.evaluate(context, request, view, reading, turn.clone(), chance).await?;
+                self.evaluate(context, request, resolved, reading, turn.clone(), chance).await?;
             if let Some(wrong) = begun.take_if(|begun| !evaluated.agrees_with(begun)) {
                 Box::pin(wrong.abandon(within(ABANDON_TIME, context.deadline))).await;
                 if let Ok(Evaluation::Write(_)) = evaluated.result {
                     // A late deletion could hit a new document at the same location.
-                    (view, reading) = (Some(evaluated.view), evaluated.reading);
+                    reading = evaluated.reading;
                     continue;
                 }
             }
@@ -217,36 +229,32 @@ impl Services {
             reading = evaluated.reading;
             let readings = &evaluated.asked.readings;
             Box::pin(self.read(context, request, wanted, readings, &mut reading)).await?;
-            // The next call sees the same state, so that commits of other clients cannot make the
-            // module ask for ever newer documents.
-            (view, rounds) = (Some(evaluated.view), rounds + 1);
+            rounds += 1;
         }
     }
 
-    /// Calls the module once on `view`, and reads no documents for it.
+    /// Calls the module once, and reads no documents for it.
     pub(super) async fn evaluate_once(
         &self,
         context: &StatementContext,
-        request: &Arc<Request>,
-        view: MachineView,
-    ) -> Result<Result<Evaluation, ReadError>, Failure> {
+        request: &Request,
+        resolved: &ResolvedRequest,
+    ) -> Result<Evaluated, Failure> {
         let chance = (self.cluster.now_us(), self.cluster.environment().seed());
-        let (reading, turn) = (Reading::default(), Given::default());
-        Ok(self.evaluate(context, request, Some(view), reading, turn, chance).await?.result)
+        self.evaluate(context, request, resolved, Reading::default(), Given::default(), chance)
+            .await
     }
 
-    /// Evaluates one call of a batch on the state of `batch`. The inner error concerns only this
-    /// call, and the outer one the whole request.
+    /// Evaluates one call of `batch`. The inner error concerns only this call, and the outer one
+    /// the whole request.
     pub(super) async fn evaluate_call(
         &self,
         context: &StatementContext,
-        request: Arc<Request>,
+        request: &Request,
+        resolved: &ResolvedRequest,
         batch: &mut Evaluated,
     ) -> Result<Result<Bytes, Failure>, Failure> {
-        let chance = (self.cluster.now_us(), self.cluster.environment().seed());
-        let (view, reading) = (Some(batch.view.clone()), Reading::default());
-        let call =
-            self.evaluate(context, &request, view, reading, Given::default(), chance).await?;
+        let call = self.evaluate_once(context, request, resolved).await?;
         batch.work += call.work;
         batch.notes.is_stateless &= call.notes.is_stateless;
 
@@ -264,7 +272,8 @@ impl Services {
             }
             Err(ReadError::Failure(refusal)) => Err(refusal),
             Err(ref error @ ReadError::Trap(_)) => {
-                Err(self.aborted(context, &request, self.unevaluated(context, error)))
+                let failure = trapped(&resolved.view, &context.caller, error);
+                Err(aborted(Some(&resolved.active), request, failure))
             }
             Err(error) => return Err(error.failure()),
         })
@@ -276,8 +285,11 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, asked, reading, work, notes, begun }: Evaluated,
+        evaluated: Evaluated,
     ) -> Result<Decided, Failure> {
+        let is_stateless = evaluated.is_stateless_command();
+        let Evaluated { resolved, result, asked, reading, work, notes, begun, batch } = evaluated;
+        let ResolvedRequest { view, active, .. } = resolved;
         let lsn = view.lsn().0;
         let decision = match result {
             Ok(Evaluation::Reply(reply)) => Decision::Reply(reply),
@@ -319,48 +331,51 @@ impl Services {
             Err(ref error @ ReadError::Trap(ref why)) => {
                 let statement = excerpt(request);
                 tracing::warn!(lsn, statement, "a statement trapped: {why}");
-                let failure = lasting(request, self.unevaluated(context, error));
-                return Err(self.aborted(context, request, failure));
+                let failure = lasting(request, trapped(&view, &context.caller, error));
+                return Err(aborted(Some(&active), request, failure));
             }
             Err(error) => return Err(passing(request, error.failure())),
         };
-        let follow_up = asked.follow_up.filter(|_| !matches!(request, Request::Http(_)));
+        let follow_up = if request.is_http() { None } else { asked.follow_up };
         // Ordinary requests stay ordinary if one command serves many of them.
         let work = work / (1 + asked.served.len() as u64);
         Ok(Decided {
             lsn,
-            digest,
+            digest: active.digest,
             decision,
             follow_up,
             served: asked.served,
             work,
             room: notes.room,
+            is_stateless,
+            batch,
         })
     }
 
-    /// Calls the module with a view of the state, or with the newest one.
+    /// Calls the module of a resolved request, on its state.
     async fn evaluate(
         &self,
         context: &StatementContext,
-        request: &Arc<Request>,
-        view: Option<MachineView>,
+        request: &Request,
+        resolved: &ResolvedRequest,
         mut reading: Reading,
         turn: Given,
         (now_us, seed): (u64, [u8; 32]),
     ) -> Result<Evaluated, Failure> {
-        let machine = self.cluster.machine().clone();
         let deadline = self.evaluator.limit(context.deadline);
         let session = ClientSession { id: context.session_id, database: context.database.clone() };
-        let (caller, size, request) = (context.caller.clone(), request.size(), Arc::clone(request));
-        let size = size + turn.waiting.iter().map(|request| request.size()).sum::<usize>();
-        let (cancel, module) = (context.cancel.clone(), context.module.clone());
-        let evaluator = self.evaluator_of(module.as_deref())?;
-        let share = self.user_share(context).filter(|share| share.has_company(now_us));
+        let (caller, cancel) = (context.caller.clone(), context.cancel.clone());
+        let is_http = request.is_http();
+        let request = Arc::clone(request.for_sandbox());
+        let size = request.size() + turn.waiting.iter().map(|other| other.size()).sum::<usize>();
+        let evaluator = self.evaluator.of(&resolved.view, Some(&resolved.active))?;
+        // A module beside has one share for all its users.
+        let share = if resolved.active.is_beside { None } else { self.cluster.user_share(&caller) };
+        let share = share.filter(|share| share.has_company(now_us));
         let is_ahead = self.cluster.time_ahead().is_some();
-        let evaluation = move |limits, view: Option<_>, reading: Reading| {
+        let evaluation = move |limits, resolved: ResolvedRequest, reading: Reading| {
             let (deadline, processor_time, gauge): (_, _, Option<Gauge>) = limits;
-            let view: MachineView = view.unwrap_or_else(|| machine.view());
-            let active = chosen(&view, &caller, module.as_deref())?;
+            let ResolvedRequest { view, active, .. } = &resolved;
             // A module that knows of resets dates its documents by the real time.
             let is_dated = is_ahead && active.module.needs().level.has(Feature::Timekeeping);
             let time_us = if is_dated { now_us } else { view.time_us().max(now_us) };
@@ -387,13 +402,21 @@ impl Services {
                 let tried = gauge.weigh(|| Tried::run(active, call(), command));
                 work = tried.work;
                 if let Some((rejection, reason)) = tried.exceeded
-                    && !view.builds_index(module.as_deref())
+                    && !view.builds_index(active.place())
                 {
-                    result = Err(ReadError::Failure(exceeded(&request, rejection, &reason)));
+                    result = Err(ReadError::Failure(exceeded(is_http, rejection, &reason)));
                 }
             }
-            let digest = active.digest;
-            Ok(Evaluated { digest, result, asked, view, reading, work, notes, begun: None })
+            Ok(Evaluated {
+                resolved,
+                result,
+                asked,
+                reading,
+                work,
+                notes,
+                begun: None,
+                batch: None,
+            })
         };
         if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX
@@ -401,7 +424,7 @@ impl Services {
             && let Some(short) = evaluator.short()
         {
             let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME), None);
-            let evaluated = short.run(|| evaluation(limits, view.clone(), reading))?;
+            let evaluated = short.run(|| evaluation(limits, resolved.clone(), reading))?;
             let is_cut_off = matches!(evaluated.result, Err(ReadError::Deadline))
                 && std::time::Instant::now() < deadline
                 && !context.cancel.is_cancelled();
@@ -411,7 +434,8 @@ impl Services {
             short.was_cut_off();
             reading = evaluated.reading;
         }
-        let evaluation = move |limit, gauge| evaluation((limit, None, gauge), view, reading);
+        let resolved = resolved.clone();
+        let evaluation = move |limit, gauge| evaluation((limit, None, gauge), resolved, reading);
         Box::pin(evaluator.run_within((context.caller.id, share), context.deadline, evaluation))
             .await
     }
@@ -420,21 +444,14 @@ impl Services {
     /// module is not active or fails.
     pub(in crate::backend) async fn render_failure(
         &self,
-        module: Option<String>,
+        module: Option<&str>,
         failure: Failure,
     ) -> Option<HttpAnswer> {
-        let machine = self.cluster.machine().clone();
-        let evaluator = self.evaluator_of(module.as_deref()).ok()?;
+        let view = self.cluster.machine().view();
+        let active = view.module(module)?.clone();
+        let evaluator = self.evaluator.of(&view, Some(&active)).ok()?;
         let rendering = move |deadline| {
-            let view = machine.view();
-            let Some(active) = view.module(module.as_deref()) else { return Ok(None) };
-            // The SDK of release 0.4.0 does not know this code.
-            if errors::MODULE_ABORTED.is(&failure) && active.module.api().is_some() {
-                return Ok(Some(HttpAnswer::json(500, quorate_wire::api::failure_json(&failure))));
-            }
-            let call = view.read_call_of(active, Caller::root(), deadline, &Cancel::default());
-            let rendered = active.module.http_failure(call, &failure);
-            rendered.map(Some).map_err(|error| error.failure())
+            rendered(&view, &active, &failure, deadline).map(Some).map_err(|error| error.failure())
         };
         // The evaluations of the client's user may wait, and this must not wait behind them.
         let deadline = Instant::now() + FAILURE_TIMEOUT;

@@ -188,10 +188,7 @@ impl Services {
         let read = self.documents.read(&needed, context.deadline);
         // The user of a statement has chosen its time limit, so a slow store only takes longer.
         // Other clients soon give up, and need a quick answer.
-        let time_max = match request {
-            Request::Text(_) => Duration::MAX,
-            Request::Bytes(_) | Request::Http(_) => OPTIONAL_TIME,
-        };
+        let time_max = if request.text().is_some() { Duration::MAX } else { OPTIONAL_TIME };
         let optional = self.read_optional(&optional, time_max, context.deadline);
         let (needed, mut optional) = if is_known {
             let (needed, optional) = join(read, optional).await;
@@ -351,8 +348,8 @@ impl Services {
         reply: &Reply,
         written: &[(String, Bytes)],
     ) -> Result<Result<Vec<Bytes>, String>, Failure> {
-        match (request, &reply.body) {
-            (Request::Http(_), Body::Http(answer)) => {
+        match &reply.body {
+            Body::Http(answer) if request.is_http() => {
                 let _stage = TimedStage::ReadFiles.enter();
                 Box::pin(self.contents_of(context, answer, written)).await
             }

@@ -4,41 +4,79 @@
 //! change that may have happened. So HTTP requests get a code that says more, one that all modules
 //! know. Clients of other protocols read the message.
 
-use quorate_wire::{ErrorCode, Failure, errors};
+use std::time::Instant;
 
+use quorate_wire::api::failure_json;
+use quorate_wire::{ErrorCode, Failure, HttpAnswer, errors};
+
+use crate::backend::lifecycle::reasons::sees_panics;
 use crate::session::Request;
-use crate::types::Rejection;
+use crate::state_machine::{Active, MachineView};
+use crate::types::{Caller, Cancel, Rejection};
+use crate::wasm::ReadError;
 
 /// Returns a failure of the host that may be gone at the next attempt, or on another frontend.
 pub fn passing(request: &Request, failure: Failure) -> Failure {
-    with_code(request, errors::BUSY, failure)
+    with_code(request.is_http(), errors::BUSY, failure)
 }
 
 /// Returns a failure that the same request would cause again.
 pub fn lasting(request: &Request, failure: Failure) -> Failure {
-    with_code(request, errors::INVALID_ARGUMENT, failure)
+    with_code(request.is_http(), errors::INVALID_ARGUMENT, failure)
 }
 
 /// Returns the failure for a command that has reached the log, and was rejected there.
 pub fn rejected(request: &Request, rejection: Rejection) -> Failure {
-    let code = match rejection {
+    with_code(request.is_http(), code_of(rejection), rejection.failure())
+}
+
+fn code_of(rejection: Rejection) -> ErrorCode {
+    match rejection {
         Rejection::Aborted | Rejection::Malformed => errors::INVALID_ARGUMENT,
         Rejection::OutOfFuel | Rejection::Limit => errors::TOO_LARGE,
         Rejection::ModuleChanged | Rejection::NoModule => errors::BUSY,
         Rejection::Stale => errors::OUTCOME_UNKNOWN,
-    };
-    with_code(request, code, rejection.failure())
+    }
 }
 
 /// Returns the failure for a command that has exceeded a limit in its trial.
-pub fn exceeded(request: &Request, rejection: Rejection, reason: &str) -> Failure {
-    let failure = rejected(request, rejection);
+pub fn exceeded(is_http: bool, rejection: Rejection, reason: &str) -> Failure {
+    let failure = with_code(is_http, code_of(rejection), rejection.failure());
     let message = format!("{} ({reason}). Split it into smaller changes", failure.message);
     Failure { message, ..failure }
 }
 
-fn with_code(request: &Request, code: ErrorCode, failure: Failure) -> Failure {
-    match matches!(request, Request::Http(_)) && errors::OTHER.is(&failure) {
+/// Returns the failure of an evaluation that has trapped. Only some callers get a panic's text.
+pub fn trapped(view: &MachineView, caller: &Caller, trap: &ReadError) -> Failure {
+    trap.failure_for(sees_panics(view, caller))
+}
+
+/// Gives the failure of a trapped call a code of its own, for an HTTP client of a service.
+pub fn aborted(active: Option<&Active>, request: &Request, failure: Failure) -> Failure {
+    let api = active.and_then(|active| active.module.api());
+    if request.is_http() && api.is_some_and(|api| !api.calls.is_empty()) {
+        return Failure::of(errors::MODULE_ABORTED, failure.message);
+    }
+    failure
+}
+
+/// Lets a module turn a failure into an HTTP answer. Blocks.
+pub fn rendered(
+    view: &MachineView,
+    active: &Active,
+    failure: &Failure,
+    deadline: Instant,
+) -> Result<HttpAnswer, ReadError> {
+    // Installed modules of the SDK of release 0.4.0 do not know this code.
+    if errors::MODULE_ABORTED.is(failure) && active.module.api().is_some() {
+        return Ok(HttpAnswer::json(500, failure_json(failure)));
+    }
+    let call = view.read_call_of(active, Caller::root(), deadline, &Cancel::default());
+    active.module.http_failure(call, failure)
+}
+
+fn with_code(is_http: bool, code: ErrorCode, failure: Failure) -> Failure {
+    match is_http && errors::OTHER.is(&failure) {
         true => Failure::of(code, failure.message),
         false => failure,
     }
@@ -47,11 +85,11 @@ fn with_code(request: &Request, code: ErrorCode, failure: Failure) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wasm::ReadError;
 
     #[test]
     fn a_trap_is_final_for_an_http_client_and_keeps_its_code_for_others() {
-        let (http, text) = (Request::Http(Vec::new()), Request::Text(String::new()));
+        let http = Request::of_http(quorate_wire::HttpRequest::default());
+        let text = Request::of_text(String::new());
         let trap = || ReadError::Trap("unreachable".to_owned()).failure();
         assert!(errors::INVALID_ARGUMENT.is(&lasting(&http, trap())));
         assert!(errors::TOO_LARGE.is(&rejected(&http, Rejection::OutOfFuel)));

@@ -5,13 +5,13 @@
 //! does not show that, so the host asks the module. An evaluation changes nothing.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use parking_lot::Mutex;
-use quorate_wire::{Body, Codec, Failure, HttpRequest, Reply, errors};
+use quorate_wire::{Body, Failure, HttpRequest, Reply, errors};
 
 use super::Services;
 use super::failures::passing;
+use super::resolve::ResolvedRequest;
 use crate::session::{Request, StatementContext};
 use crate::types::ModuleDigest;
 use crate::wasm::{Evaluation, ReadError};
@@ -21,31 +21,42 @@ use crate::wasm::{Evaluation, ReadError};
 #[derive(Default)]
 pub(in crate::backend) struct FreePaths(Mutex<BTreeSet<(ModuleDigest, &'static str)>>);
 
+/// Returns a request without headers and body.
+fn probe(method: &str, path: &str) -> Request {
+    let (method, path) = (method.to_owned(), path.to_owned());
+    Request::of_http(HttpRequest { method, path, ..HttpRequest::default() })
+}
+
 impl Services {
-    /// Returns whether the chosen module answers `method` at `path` with anything but "not found".
-    pub(in crate::backend) async fn module_has_route(
+    /// Returns whether the chosen module answers `POST` at `path` itself.
+    pub(in crate::backend) async fn module_has_post_route(
+        &self,
+        context: StatementContext,
+        path: &'static str,
+    ) -> Result<bool, Failure> {
+        let request = probe("POST", path);
+        let resolved = self.resolve(&context, &request).map_err(|why| passing(&request, why))?;
+        self.module_has_route(&context, &resolved, "POST", path).await
+    }
+
+    /// Returns whether the module of a request answers `method` at `path` with anything but "not
+    /// found".
+    pub(super) async fn module_has_route(
         &self,
         context: &StatementContext,
+        resolved: &ResolvedRequest,
         method: &str,
         path: &'static str,
     ) -> Result<bool, Failure> {
-        let view = self.cluster.machine().view();
-        let Some(active) = view.module(context.module.as_deref()) else { return Ok(false) };
+        let ResolvedRequest { view, active, .. } = resolved;
         let (route, is_post) = ((active.digest, path), method == "POST");
         if is_post && self.free_paths.0.lock().contains(&route) {
             return Ok(false);
         }
 
-        let request = HttpRequest {
-            method: method.to_owned(),
-            path: path.to_owned(),
-            query: String::new(),
-            headers: Vec::new(),
-            body: Vec::new(),
-        };
-        let request = Arc::new(Request::Http(request.pack()));
-        let result = Box::pin(self.evaluate_once(context, &request, view.clone())).await;
-        let has_route = match result.map_err(|why| passing(&request, why))? {
+        let request = probe(method, path);
+        let result = Box::pin(self.evaluate_once(context, &request, resolved)).await;
+        let has_route = match result.map_err(|why| passing(&request, why))?.result {
             Ok(Evaluation::Reply(Reply { body: Body::Http(answer), .. })) => answer.status != 404,
             Ok(_) | Err(ReadError::Trap(_)) => true,
             Err(ReadError::Failure(refusal)) => !errors::NOT_FOUND.is(&refusal),

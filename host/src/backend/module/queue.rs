@@ -16,8 +16,9 @@ use quorate_wire::{Failure, errors};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use crate::session::{Request, StatementContext};
+use crate::session::StatementContext;
 use crate::types::{Caller, Cancel};
+use crate::wasm::Request;
 
 /// Maximum number of requests in the queue of one key.
 const REQUESTS_MAX: usize = 4096;
@@ -44,6 +45,7 @@ impl<S> Default for Queues<S> {
 
 /// A request in a queue.
 pub struct Waiter<S> {
+    /// The request as the evaluation of another one gets it.
     pub request: Arc<Request>,
     pub deadline: Instant,
     caller: Caller,

@@ -7,7 +7,8 @@
 //!                    └─> Confirm └─> List
 //! ```
 //!
-//! A request whose idempotency key has an answer goes from `Evaluate` to `Reply`.
+//! `Evaluate` [resolves](super::resolve) the request in one view of the state, and `Decide` goes on
+//! with that view. A request whose idempotency key has an answer goes from `Evaluate` to `Reply`.
 //!
 //! All stages but `List` and `Finish` can lead back to `Evaluate`, and to no other earlier stage.
 //! So [`EVALUATIONS_MAX`] limits every kind of repetition.
@@ -16,17 +17,16 @@
 //! would take the memory of the largest step.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_wire::{Body, Failure, Listing, Reply, errors};
 use tokio::time::Instant;
 
-use super::batches::BatchRoute;
 use super::decide::{Decided, Decision, Evaluated};
 use super::documents::{self, Written};
 use super::failures::{passing, rejected};
-use super::turns::{OwnTurn, Progress, Waited};
+use super::plan::EvaluationPlan;
+use super::turns::{OwnTurn, Progress, TurnKey, Waited};
 use super::{Ended, Services, undeclared_room};
 use crate::cluster::modules::shares::{Admitted, CommandSize};
 use crate::session::trace::TimedStage;
@@ -49,14 +49,14 @@ const CONFLICTS_MAX: usize = 32;
 enum RequestStage {
     /// Waits at the barrier until the state is recent enough, unless that may be deferred.
     Begin,
-    /// Calls the module, and reads the documents that it asks for.
+    /// Resolves the request, calls the module, and reads the documents that it asks for.
     Evaluate,
     /// Waits for the turn of a key, or until the command of another request has done the work.
-    Queue { key: Bytes },
+    Queue { key: TurnKey },
     /// Waits at the deferred barrier, because `apply` would not check the result of the evaluation.
     Confirm,
     /// Takes the decision from an evaluation, and makes its new documents durable.
-    Decide { evaluated: Evaluated, began: Instant },
+    Decide { evaluated: Evaluated, key: Option<IdempotencyKey>, began: Instant },
     /// Answers with rows of the state that the module has seen.
     List { listing: Listing, view: MachineView },
     /// Answers without a command, with the documents that the reply names.
@@ -118,6 +118,8 @@ pub(super) struct PendingCommand {
     pub room: Room,
     /// True if a conflict leads to another evaluation.
     may_repeat: bool,
+    /// True if the module has made it from the request alone.
+    is_stateless: bool,
     pub key: Option<IdempotencyKey>,
     /// The calls, if the command is a batch. Then `payload` has the same in bytes.
     batch: Option<CallBatch>,
@@ -141,28 +143,27 @@ impl PendingCommand {
     }
 }
 
-/// A request, and all that it remembers from one evaluation to the next.
-pub(super) struct StagedRequest<'a> {
-    services: &'a Services,
-    context: &'a StatementContext,
-    request: Arc<Request>,
-    progress: &'a Progress,
+/// The reasons for which a request was evaluated again. Each has a limit.
+#[derive(Default)]
+struct Repetitions {
     evaluations: usize,
     conflicts: usize,
     /// True if a rule has refused a command that its evaluation had let pass.
     was_refused_late: bool,
-    /// True if the wait at the barrier was put off, so that the state may be too old.
-    is_deferred: bool,
-    /// True if the last evaluation has made its command from the request alone.
-    is_stateless: bool,
-    /// True if the module of the last evaluation takes the request for a batch.
-    is_batch: bool,
-    /// The calls of that batch, until they go into its command.
-    batch: Option<CallBatch>,
-    /// The key that the module of the last evaluation honours.
-    key: Option<IdempotencyKey>,
     /// The document that the last reply has lacked.
     missing: Option<String>,
+}
+
+/// A request, and all that it remembers from one evaluation to the next. The results of one
+/// evaluation travel in the stages.
+pub(super) struct StagedRequest<'a> {
+    services: &'a Services,
+    context: &'a StatementContext,
+    request: &'a Request,
+    progress: &'a Progress,
+    repetitions: Repetitions,
+    /// True if the wait at the barrier was put off, so that the state may be too old.
+    is_deferred: bool,
     /// The statement that follows the last decision.
     follow_up: Option<FollowUp>,
     /// The epilogue of the last evaluation, if that has led to a decision.
@@ -176,24 +177,17 @@ impl<'a> StagedRequest<'a> {
     pub fn new(
         services: &'a Services,
         context: &'a StatementContext,
-        request: Request,
+        request: &'a Request,
         progress: &'a Progress,
         epilogue: &'a mut Option<String>,
     ) -> Self {
         Self {
             services,
             context,
-            request: Arc::new(request),
+            request,
             progress,
-            evaluations: 0,
-            conflicts: 0,
-            was_refused_late: false,
+            repetitions: Repetitions::default(),
             is_deferred: false,
-            is_stateless: false,
-            is_batch: false,
-            batch: None,
-            key: None,
-            missing: None,
             follow_up: None,
             epilogue,
             paid: None,
@@ -213,7 +207,7 @@ impl<'a> StagedRequest<'a> {
                 Stage::Evaluate => self.evaluate().await,
                 Stage::Queue { key } => Box::pin(self.queue(key)).await,
                 Stage::Confirm => self.confirm().await,
-                Stage::Decide { evaluated, began } => self.decide(evaluated, began).await,
+                Stage::Decide { evaluated, key, began } => self.decide(evaluated, key, began).await,
                 Stage::List { listing, view } => Box::pin(self.list(listing, view)).await,
                 Stage::Reply { reply, lsn } => self.reply(reply, lsn).await,
                 Stage::Admit(command) => self.admit(command).await,
@@ -223,14 +217,7 @@ impl<'a> StagedRequest<'a> {
             };
             stage = match next {
                 Ok(next) => next,
-                Err(RequestStop::Answered(mut answer)) => {
-                    if self.is_batch {
-                        let Self { services, context, request, .. } = &self;
-                        Box::pin(services.show_results(context, request, &mut answer.reply))
-                            .await?;
-                    }
-                    return Ok(*answer);
-                }
+                Err(RequestStop::Answered(answer)) => return Ok(*answer),
                 Err(RequestStop::Failed(failure)) => return Err(failure),
             };
         }
@@ -252,7 +239,7 @@ impl<'a> StagedRequest<'a> {
                 assert!(!self.is_deferred, "an answer without a command has passed the barrier");
             }
             RequestStage::Propose(command) => assert!(
-                !self.is_deferred || self.is_stateless || !command.written.documents.is_empty(),
+                !self.is_deferred || command.is_stateless || !command.written.documents.is_empty(),
                 "a command that rests on the state has passed the barrier, or has new documents"
             ),
             _ => {}
@@ -261,11 +248,9 @@ impl<'a> StagedRequest<'a> {
 
     async fn begin(&mut self) -> NextStage {
         let Self { services, context, .. } = *self;
-        // A query needs the barrier, so putting that off would only evaluate the query twice.
-        self.is_deferred =
-            services.barrier.may_defer(context) && services.may_be_command(context, &self.request);
+        self.is_deferred = services.barrier.may_defer(context);
         if !self.is_deferred {
-            services.barrier.wait(context).await.map_err(|why| passing(&self.request, why))?;
+            services.barrier.wait(context).await.map_err(|why| passing(self.request, why))?;
         }
         if services.cluster.machine().view().module(context.module.as_deref()).is_none() {
             // A frontend that has just joined may not have applied the first activation yet.
@@ -275,71 +260,85 @@ impl<'a> StagedRequest<'a> {
     }
 
     async fn evaluate(&mut self) -> NextStage {
-        let Self { services, context, .. } = *self;
-        if self.evaluations == EVALUATIONS_MAX {
-            return Err(rejected(&self.request, Rejection::ModuleChanged).into());
+        let Self { services, context, request, .. } = *self;
+        if self.repetitions.evaluations == EVALUATIONS_MAX {
+            return Err(rejected(request, Rejection::ModuleChanged).into());
         }
-        self.is_batch = match services.batch_route(context, &self.request).await {
-            Err(_) if self.is_deferred => return Ok(RequestStage::Confirm),
-            route => match route? {
-                BatchRoute::WrongMethod(reply, Lsn(lsn)) => {
-                    return Ok(RequestStage::Reply { reply, lsn });
-                }
-                route => matches!(route, BatchRoute::Batch),
-            },
-        };
-        self.evaluations += 1;
+        self.repetitions.evaluations += 1;
         *self.epilogue = None;
-        let (began, given) = (Instant::now(), self.turn.as_mut().map(OwnTurn::offer));
-        self.batch = None;
-        let evaluated = if self.is_batch {
-            let evaluated = Box::pin(services.evaluate_batch(context, &self.request)).await;
-            evaluated.map(|(evaluated, batch)| {
-                self.batch = Some(batch);
-                evaluated
-            })
-        } else {
-            services.evaluate_with_documents(context, &self.request, given).await
-        };
-        // The key is looked up afterwards, so that an evaluation which has seen the effect of the
-        // first request never answers the second one.
-        self.key = match services.idempotency_key(context, &self.request) {
-            Err(_) if self.is_deferred => return Ok(RequestStage::Confirm),
-            key => key?,
-        };
-        self.is_stateless = evaluated.as_ref().is_ok_and(Evaluated::is_stateless_command);
-        if let Some(key) = &self.key {
-            // An old state may lack the first answer, but then `apply` refuses the command.
-            let first_answer = services.first_answer(context, key);
-            // Only the present level tells whether the quotes belong to a key.
-            let is_new_command =
-                self.is_stateless && matches!(first_answer, Ok(None)) && !key.text.starts_with('"');
-            if self.is_deferred && !is_new_command {
-                return Ok(RequestStage::Confirm);
-            }
-            if let Some((reply, Lsn(lsn))) = first_answer? {
-                return Ok(RequestStage::Reply { reply, lsn });
-            }
+
+        let began = Instant::now();
+        let plan = services.plan_evaluation(context, request).await;
+        if self.is_deferred && !plan.as_ref().is_ok_and(|plan| plan.may_precede_barrier(request)) {
+            return Ok(RequestStage::Confirm);
         }
-        let evaluated = match evaluated.map_err(|why| passing(&self.request, why)) {
+        let EvaluationPlan { resolved, is_batch, key, answer } = plan?;
+        if let Some(answer) = answer {
+            return self.reply_without_command(answer, is_batch).await;
+        }
+
+        let turn = self.turn.as_mut().map(OwnTurn::offer);
+        let evaluated = match request.call() {
+            Some(batch) if is_batch => {
+                Box::pin(services.evaluate_batch(context, batch, &resolved)).await
+            }
+            _ => services.evaluate_with_documents(context, request, &resolved, turn).await,
+        };
+        if self.is_deferred && self.needs_barrier(&evaluated, key.is_some()) {
+            return Ok(RequestStage::Confirm);
+        }
+
+        // Documents lie outside of the view, so the evaluation may have seen the effect of a first
+        // request that has run meanwhile. Without a command, `apply` would not notice that.
+        if let Some(key) = &key
+            && !evaluated.as_ref().is_ok_and(Evaluated::has_command)
+            && let Some(answer) = self.newest_answer(key)?
+        {
+            return self.reply_without_command(answer, is_batch).await;
+        }
+
+        let evaluated = match evaluated {
             Ok(evaluated) => evaluated,
-            Err(failure) if !self.is_deferred => return self.go_alone_or_fail(failure),
-            // No time is left to confirm the failure.
-            Err(failure) if Instant::now() >= context.deadline => return Err(failure.into()),
-            Err(_) => return Ok(RequestStage::Confirm),
+            Err(failure) => return self.go_alone_or_fail(passing(request, failure)),
         };
         if let Some(key) = evaluated.wanted_turn() {
             drop((evaluated, self.turn.take()));
             return Ok(RequestStage::Queue { key });
         }
-        if self.is_deferred && !self.is_stateless && !evaluated.replaces_documents() {
-            return Ok(RequestStage::Confirm);
-        }
-        Ok(RequestStage::Decide { evaluated, began })
+        Ok(RequestStage::Decide { evaluated, key, began })
     }
 
-    async fn queue(&mut self, key: Bytes) -> NextStage {
-        match self.services.wait_for_turn(self.context, &self.request, key, self.progress).await? {
+    /// Returns whether the result of an evaluation only counts if its state has passed the barrier.
+    fn needs_barrier(&self, evaluated: &Result<Evaluated, Failure>, has_key: bool) -> bool {
+        match evaluated {
+            // An old state may lack the first answer.
+            _ if has_key => !evaluated.as_ref().is_ok_and(Evaluated::is_stateless_command),
+            Ok(evaluated) => !evaluated.may_precede_barrier(),
+            // After the deadline, no time is left to confirm the failure.
+            Err(_) => Instant::now() < self.context.deadline,
+        }
+    }
+
+    /// Returns the first answer for a key, from a later state than that of the last evaluation.
+    fn newest_answer(&self, key: &IdempotencyKey) -> Result<Option<(Reply, Lsn)>, Failure> {
+        let resolved = self.services.resolve(self.context, self.request)?;
+        resolved.first_answer(self.context.caller.id, key)
+    }
+
+    /// Goes on with an answer that the host has found by itself.
+    async fn reply_without_command(
+        &self,
+        (mut reply, lsn): (Reply, Lsn),
+        is_batch: bool,
+    ) -> NextStage {
+        if is_batch {
+            Box::pin(self.services.show_results(self.context, self.request, &mut reply)).await?;
+        }
+        Ok(RequestStage::Reply { reply, lsn: lsn.0 })
+    }
+
+    async fn queue(&mut self, key: TurnKey) -> NextStage {
+        match self.services.wait_for_turn(self.context, self.request, key, self.progress).await? {
             Waited::First(turn) => self.turn = Some(turn),
             Waited::Served(answer) => {
                 self.progress.set_proposed(true);
@@ -350,22 +349,25 @@ impl<'a> StagedRequest<'a> {
     }
 
     async fn confirm(&mut self) -> NextStage {
-        self.services
-            .barrier
-            .wait(self.context)
-            .await
-            .map_err(|why| passing(&self.request, why))?;
+        self.services.barrier.wait(self.context).await.map_err(|why| passing(self.request, why))?;
         self.is_deferred = false;
         Ok(RequestStage::Evaluate)
     }
 
-    async fn decide(&mut self, mut evaluated: Evaluated, began: Instant) -> NextStage {
+    async fn decide(
+        &mut self,
+        mut evaluated: Evaluated,
+        key: Option<IdempotencyKey>,
+        began: Instant,
+    ) -> NextStage {
         *self.epilogue = evaluated.take_epilogue();
-        let decided = self.services.decide(self.context, &self.request, evaluated).await;
-        let Decided { lsn, digest, decision, follow_up, served, work, room } = match decided {
+        let decided = self.services.decide(self.context, self.request, evaluated).await;
+        let decided = match decided {
             Ok(decided) => decided,
             Err(failure) => return self.go_alone_or_fail(failure),
         };
+        let Decided { lsn, digest, decision, follow_up, served, work, room, is_stateless, batch } =
+            decided;
         let is_after_command = matches!(decision, Decision::Command(..));
         self.follow_up = follow_up.map(|statement| FollowUp { statement, is_after_command });
         let (payload, written) = match decision {
@@ -379,13 +381,14 @@ impl<'a> StagedRequest<'a> {
             digest,
             payload,
             // A command without documents is refused as it is: see `NextStep` of the interface.
-            may_repeat: written.is_some() && self.conflicts < CONFLICTS_MAX,
+            may_repeat: written.is_some() && self.repetitions.conflicts < CONFLICTS_MAX,
             written: written.unwrap_or_default(),
             served,
             work,
-            room: room.unwrap_or_else(|| undeclared_room(&self.request)),
-            key: self.key.clone(),
-            batch: self.batch.take(),
+            room: room.unwrap_or_else(|| undeclared_room(self.request)),
+            is_stateless,
+            key,
+            batch,
         }))
     }
 
@@ -396,7 +399,7 @@ impl<'a> StagedRequest<'a> {
 
     async fn reply(&mut self, reply: Reply, lsn: u64) -> NextStage {
         let Self { services, context, .. } = *self;
-        match services.contents(context, &self.request, &reply, &[]).await? {
+        match services.contents(context, self.request, &reply, &[]).await? {
             Ok(documents) => {
                 if !documents.is_empty() {
                     // They are charged already, even beyond the limit.
@@ -404,11 +407,11 @@ impl<'a> StagedRequest<'a> {
                 }
                 return self.stop_with(Answer { reply, lsn, documents, follow_up: None });
             }
-            Err(location) if self.missing.as_ref() == Some(&location) => {
+            Err(location) if self.repetitions.missing.as_ref() == Some(&location) => {
                 return Err(documents::missing(&location).into());
             }
             // Another request may have replaced and removed it since the evaluation.
-            Err(location) => self.missing = Some(location),
+            Err(location) => self.repetitions.missing = Some(location),
         }
         services.barrier.catch_up(context.deadline).await?;
         Ok(RequestStage::Evaluate)
@@ -434,9 +437,9 @@ impl<'a> StagedRequest<'a> {
         let builds_index = services.builds_index(context);
         let ended = match self.turn.as_mut().filter(|_| !command.served.is_empty()) {
             Some(turn) => {
-                Box::pin(services.propose_together(context, &self.request, turn, &command)).await?
+                Box::pin(services.propose_together(context, self.request, turn, &command)).await?
             }
-            None => Some(services.propose(context, &self.request, &command).await?),
+            None => Some(services.propose(context, self.request, &command).await?),
         };
         progress.set_proposed(matches!(ended, Some(Ended::Applied(..))));
         match ended {
@@ -446,7 +449,7 @@ impl<'a> StagedRequest<'a> {
                     if !command.may_repeat {
                         return Err(failure.into());
                     }
-                    self.conflicts += 1;
+                    self.repetitions.conflicts += 1;
                 }
                 if errors::KEY_REUSED.is(&failure) && command.key.is_none() {
                     // The module handles keys itself, so the host has no first answer.
@@ -465,9 +468,9 @@ impl<'a> StagedRequest<'a> {
             Some(Ended::Refused(failure))
                 if errors::RULE_VIOLATED.is(&failure)
                     && command.may_repeat
-                    && !self.was_refused_late =>
+                    && !self.repetitions.was_refused_late =>
             {
-                self.was_refused_late = true;
+                self.repetitions.was_refused_late = true;
                 services.barrier.catch_up(context.deadline).await.map_err(|_| failure)?;
                 Ok(RequestStage::Evaluate)
             }
@@ -494,15 +497,19 @@ impl<'a> StagedRequest<'a> {
         // A command that was sent twice, as in a failover, gets no long reply. Its key has that.
         if !matches!(reply.body, Body::Http(_))
             && let Some(key) = &command.key
-            && let Ok(Some((first_reply, _))) = services.first_answer(context, key)
+            && let Ok(Some((first_reply, _))) = self.newest_answer(key)
         {
             reply = first_reply;
         } else {
             services.add_position_of(context, &command, &mut reply, lsn);
         }
-        let answer = services.answer(context, &self.request, reply, lsn, &command.written).await;
+        let answer = services.answer(context, self.request, reply, lsn, &command.written).await;
         services.clean_up(command.written);
-        self.stop_with(answer?)
+        let mut answer = answer?;
+        if command.batch.is_some() {
+            Box::pin(services.show_results(context, self.request, &mut answer.reply)).await?;
+        }
+        self.stop_with(answer)
     }
 
     /// Evaluates again without the waiting requests if they may have caused the failure.

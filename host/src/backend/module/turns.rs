@@ -18,9 +18,9 @@ use super::documents::Written;
 use super::queue::{Place, Waiter, share_with};
 use super::stages::PendingCommand;
 use super::{Ended, Proposed, Services};
-use crate::backend::choice::beside;
 use crate::raft::{ProposeError, Turn};
 use crate::session::{Answer, Request, StatementContext};
+use crate::state_machine::Active;
 use crate::types::{Action, Lsn};
 use crate::wasm::Given;
 
@@ -57,6 +57,24 @@ impl Progress {
     /// Returns true if no command does the work of the request, and none will once it is dropped.
     pub fn withdraw(&self) -> bool {
         !self.is_proposed() && self.waiter.lock().as_ref().is_none_or(|waiter| waiter.withdraw())
+    }
+}
+
+/// The key of a turn.
+pub struct TurnKey {
+    /// The key as the module has named it.
+    named: Bytes,
+    /// The key in the queues. No module may hold up or serve the requests of another one.
+    scoped: Bytes,
+}
+
+impl TurnKey {
+    pub fn new(active: &Active, named: Bytes) -> Self {
+        if !active.is_beside {
+            return Self { scoped: named.clone(), named };
+        }
+        let hash = blake3::hash(&[active.name().as_bytes(), b"/", &named[..]].concat());
+        Self { named, scoped: Bytes::copy_from_slice(hash.as_bytes()) }
     }
 }
 
@@ -109,20 +127,12 @@ impl Services {
     pub(super) async fn wait_for_turn(
         &self,
         context: &StatementContext,
-        request: &Arc<Request>,
-        key: Bytes,
+        request: &Request,
+        TurnKey { named: key, scoped }: TurnKey,
         progress: &Progress,
     ) -> Result<Waited<'_>, Failure> {
         let (turns, deadline) = (self.cluster.node().turns(), context.deadline);
-        // No module may hold up or serve the requests of another one.
-        let scoped = match beside(&self.cluster.machine().view(), context.module.as_deref()) {
-            Some(active) => {
-                let hash = blake3::hash(&[active.name().as_bytes(), b"/", &key[..]].concat());
-                Bytes::copy_from_slice(hash.as_bytes())
-            }
-            None => key.clone(),
-        };
-        let place = self.queues.enter(scoped.clone(), context, request)?;
+        let place = self.queues.enter(scoped.clone(), context, request.for_sandbox())?;
         *progress.waiter.lock() = Some(Arc::clone(&place.waiter));
         loop {
             let waited = timeout_at(deadline, place.wait()).await;

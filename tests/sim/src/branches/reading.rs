@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use quorate::documents::Location;
-use quorate::session::Request;
+use quorate::wasm::Request;
 use quorate_avro::{Budget, lists};
 use quorate_lake::manifests::Manifest;
 use quorate_wire::{Body, Reply};

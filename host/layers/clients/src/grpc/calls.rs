@@ -1,12 +1,12 @@
 //! The service `Calls`: the commands and queries of a module, without a session and without SQL.
 //!
-//! A call becomes the HTTP request that the module expects. So both ports give the same answers,
+//! A request becomes the same [`Call`] as one over HTTP. So both ports give the same answers,
 //! and a request that has failed at one port can be repeated at the other with the same key.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Body, Codec, Failure, Header, HttpRequest, errors};
+use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -18,9 +18,7 @@ use crate::proto::client::calls_server::Calls;
 use crate::proto::client::{CallRequest, CallResponse};
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::Trace;
-use crate::session::{
-    self, Audit, AuditEvent, Consistency, HttpReply, Sessions, Statement, StatementContext,
-};
+use crate::session::{Audit, Call, Consistency, HttpReply, SentKey, Sessions, StatementContext};
 use crate::types::EventPosition;
 
 /// Maximum length of the name of a call, in bytes. The audit log has the name.
@@ -84,8 +82,8 @@ impl StreamedRequest for CallRequest {
     }
 }
 
-/// Returns the HTTP request that means the same as a call.
-fn http_request(request: &CallRequest) -> Result<HttpRequest, Failure> {
+/// Returns the call that a request names.
+fn call_of(request: &CallRequest) -> Result<Call, Failure> {
     // Other paths of a module, such as those of the catalog, belong to the port for HTTP.
     let is_of_name = |byte: u8| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte);
     let name = &request.call;
@@ -94,18 +92,12 @@ fn http_request(request: &CallRequest) -> Result<HttpRequest, Failure> {
         return Err(Failure::of(errors::INVALID_ARGUMENT, message));
     }
 
-    let key = Some(request.idempotency_key.clone()).filter(|key| !key.is_empty());
-    let floor = request.idempotency_floor.map(|floor| floor.to_string());
-    let headers = [("idempotency-key", key), ("idempotency-floor", floor)];
-    let header =
-        |(name, value): (&str, Option<String>)| Some(Header { name: name.into(), value: value? });
-    Ok(HttpRequest {
-        method: "POST".to_owned(),
-        path: format!("/{name}"),
-        query: String::new(),
-        headers: headers.into_iter().filter_map(header).collect(),
-        body: request.json.to_vec(),
-    })
+    let key = SentKey {
+        text: Some(request.idempotency_key.clone()).filter(|key| !key.is_empty()),
+        floor: request.idempotency_floor.map(|floor| floor.to_string()),
+        is_ambiguous: false,
+    };
+    Ok(Call::new(name.clone(), request.json.clone(), key))
 }
 
 /// Lets the module answer a call, and records the call in the audit log as one over HTTP.
@@ -122,33 +114,10 @@ async fn run_call(
         consistency: Consistency::LinearizableChange,
         ..StatementContext::without_session(began + timeout_of(request.timeout_ms))
     };
-    let answered = ask_module(sessions, context, request).await;
-
-    if sessions.audit().is_on() {
-        let (error, lsn) = match &answered {
-            Ok((reply, lsn)) => (reply.error_status().unwrap_or(0), *lsn),
-            Err(failure) => (failure.code, 0),
-        };
+    let event = || {
         let name = &request.call[..request.call.floor_char_boundary(NAME_BYTES_MAX)];
         let call = (module.unwrap_or_default(), &*format!("POST /{name}"));
-        let event =
-            Audit::event_of_call(client.peer.address, &client.login, call, began.into_std());
-        sessions.audit().record(AuditEvent { error, lsn, ..event });
-    }
-    answered.map(|(reply, _)| reply)
-}
-
-/// Returns the module's answer to a call, with its LSN.
-async fn ask_module(
-    sessions: &Sessions,
-    context: StatementContext,
-    request: &CallRequest,
-) -> Result<(HttpReply, u64), Failure> {
-    let statement = Statement::Module(session::Request::Http(http_request(request)?.pack()));
-    let backend = sessions.backend();
-    let answer = backend.execute(context, statement).await?;
-    match answer.reply.body {
-        Body::Http(http) => Ok((HttpReply::new(http, answer.documents), answer.lsn)),
-        _ => Err(Failure::of(errors::OUTCOME_UNKNOWN, "the module gave no HTTP answer")),
-    }
+        Audit::event_of_call(client.peer.address, &client.login, call, began.into_std())
+    };
+    sessions.execute_call(context, call_of(request), event).await
 }

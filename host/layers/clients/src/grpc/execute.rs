@@ -103,7 +103,7 @@ async fn run(
             };
             context.wait_for(position, sessions.settings().generation);
             let bytes = payload.len();
-            let request = Statement::Module(session::Request::Bytes(payload.into()));
+            let request = Statement::Module(session::Request::of_bytes(payload.into()));
             let mut steps = Steps::default();
             let answer = steps.run(sessions, context, request).await;
             let answer = answer.map_err(|failure| steps.explain(failure));

@@ -301,7 +301,7 @@ async fn a_change_is_in_doubt_if_the_backend_cannot_tell_and_a_read_can_be_repea
         session.admit(sessions.logins().anonymous(address).await.unwrap());
         let (method, path) = (method.to_owned(), "/hang".to_owned());
         let request = HttpRequest { method, path, ..HttpRequest::default() };
-        let reply = session.execute_http(&request).await;
+        let reply = session.execute_http(request).await;
         let errno = reply.headers.iter().find(|header| header.name == "errno").unwrap();
         assert_eq!(errno.value, code.number.to_string());
     }

@@ -83,29 +83,18 @@ impl HostRoute {
 }
 
 impl Session {
-    /// Returns the module of a request if it has an interface and the user may use it. Waits for
-    /// all that other frontends have acknowledged, so each position that a client has is known
-    /// here.
+    /// Returns the module of a request if it has an interface and the user may use it. With a
+    /// `route`, returns `None` if the module answers the path of that route itself. Waits for all
+    /// that other frontends have acknowledged, so each position that a client has is known here.
     pub(crate) async fn application(
         &mut self,
         request: &HttpRequest,
-    ) -> Result<Option<Application>, Failure> {
-        self.refresh_user()?;
-        let running = self.begin(&statement_of(request), false);
-        self.find_application(request, &running).await
-    }
-
-    /// Works as [`application`](Self::application), but returns `None` if the module answers the
-    /// path of `route` itself.
-    pub(crate) async fn application_at(
-        &mut self,
-        route: HostRoute,
-        request: &HttpRequest,
+        route: Option<HostRoute>,
     ) -> Result<Option<Application>, Failure> {
         self.refresh_user()?;
         let running = self.begin(&statement_of(request), false);
         let application = self.find_application(request, &running).await?;
-        if route != HostRoute::Watch {
+        if route != Some(HostRoute::Watch) {
             return Ok(application);
         }
 
@@ -124,7 +113,7 @@ impl Session {
         running: &Running,
     ) -> Result<Option<Application>, Failure> {
         self.wait_for_acknowledged(running).await?;
-        self.route(request, running).await?;
+        self.route(&request.path, running).await?;
         if named(&request.path).is_some() && self.module().is_none() {
             return Ok(None);
         }

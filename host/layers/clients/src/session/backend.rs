@@ -10,9 +10,8 @@ use quorate_wire::{Column, Failure, HttpAnswer, Reply};
 use tokio::time::Instant;
 
 use crate::query;
-use crate::session::FollowUp;
+use crate::session::{FollowUp, Request};
 use crate::types::{Caller, Cancel, Generation, LogPosition};
-pub use crate::wasm::Request;
 
 /// The freshness that a statement requires of the state it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -198,14 +197,13 @@ pub trait Backend: Send + Sync + 'static {
         sql: String,
     ) -> BoxFuture<'_, Result<Vec<Column>, Failure>>;
 
-    /// Lets the active module turn a failure into the answer to an HTTP request. Returns `None` if
-    /// no module is active or the module cannot do it.
-    fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>>;
-
-    /// Works as [`http_failure`](Self::http_failure), for the module with this name.
-    fn http_failure_of(&self, _name: &str, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
-        self.http_failure(failure)
-    }
+    /// Lets the module with this name, or the default one, turn a failure into the answer to an
+    /// HTTP request. Returns `None` if the module is not active or cannot do it.
+    fn http_failure<'a>(
+        &'a self,
+        module: Option<&'a str>,
+        failure: Failure,
+    ) -> BoxFuture<'a, Option<HttpAnswer>>;
 
     /// Returns whether the path `/modules/NAME` chooses a module, in the state that this frontend
     /// has applied. Otherwise the default module gets the whole path.

@@ -134,7 +134,7 @@ impl Session {
             // `mysqldump --single-transaction` sets savepoints. They have no effect, unless the
             // module has its own.
             Ok(Parsed::Session(SessionStatement::Savepoint)) => {
-                let asked = Statement::Module(Request::Text(sql.to_owned()));
+                let asked = Statement::Module(Request::of_text(sql.to_owned()));
                 match self.ask(asked, &shown).await {
                     Err(failure) if is_unknown(&failure) => Ok(Reply::done()),
                     answer => answer,
@@ -198,7 +198,9 @@ impl Session {
         let (began, length) = (Instant::now(), request.len());
         let trace = Trace::of_statement(self.sessions.requests(), "payload");
         let result = match self.refresh_user() {
-            Ok(()) => trace.scope(self.ask(Statement::Module(Request::Bytes(request)), "")).await,
+            Ok(()) => {
+                trace.scope(self.ask(Statement::Module(Request::of_bytes(request)), "")).await
+            }
             Err(failure) => Err(failure),
         };
         let result = result.map_err(shortened);
@@ -218,11 +220,14 @@ impl Session {
     /// Records a statement or request in the audit log.
     pub(super) fn audit(&self, ended: &Ended<'_>) {
         let audit = self.sessions.audit();
-        if !audit.is_on() {
-            return;
+        if audit.is_on() {
+            audit.record(self.audit_event(ended));
         }
+    }
+
+    pub(super) fn audit_event(&self, ended: &Ended<'_>) -> AuditEvent {
         let Ended { began, error, rows, is_query, statement } = *ended;
-        audit.record(AuditEvent {
+        AuditEvent {
             client: self.entry.host.clone(),
             user: self.identity.user().to_owned(),
             account: self.identity.account().to_owned(),
@@ -236,7 +241,7 @@ impl Session {
             lsn: self.last_lsn,
             statement: statement.to_owned(),
             ..AuditEvent::ended(AuditKind::Statement, began)
-        });
+        }
     }
 
     /// Changes the current database with the module's `USE` statement. The name may be
@@ -270,7 +275,7 @@ impl Session {
         };
         Ok(Parsed::Backend(match found {
             Some(HostStatement::Session(statement)) => match new_catalog(&statement) {
-                Some(name) => Statement::Module(Request::Text(
+                Some(name) => Statement::Module(Request::of_text(
                     ContractStatement::SetCatalog(name).to_string(),
                 )),
                 None => return Ok(Parsed::Session(statement)),
@@ -288,7 +293,7 @@ impl Session {
             }
             Some(HostStatement::Module(statement)) => Statement::Lifecycle(statement),
             None if is_query(sql) => Statement::Select(self.own_scope(), sql.to_owned()),
-            None => Statement::Module(Request::Text(sql.to_owned())),
+            None => Statement::Module(Request::of_text(sql.to_owned())),
         }))
     }
 
@@ -315,7 +320,7 @@ impl Session {
         drop(running);
         self.take_over(lsn, &[]);
         let Some(follow_up) = follow_up else { return Ok(reply) };
-        let mended = self.ask(Statement::Module(Request::Text(follow_up.statement)), sql).await;
+        let mended = self.ask(Statement::Module(Request::of_text(follow_up.statement)), sql).await;
         mended.map_err(|mut failure| {
             failure.message = format!(
                 "the stored times and files are not all mended yet; remove this cause, then run \

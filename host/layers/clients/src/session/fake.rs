@@ -27,11 +27,12 @@ use crate::proto::client::{
 use crate::query;
 use crate::security::Tls;
 use crate::session::{
-    Answer, Audit, Backend, BackupHold, FrontendServices, FrontendStatus, Messages, Request,
-    Sessions, Settings, Statement, StatementContext,
+    Answer, Audit, Backend, BackupHold, FrontendServices, FrontendStatus, Messages, Sessions,
+    Settings, Statement, StatementContext,
 };
 use crate::state_machine::Accounts;
 use crate::types::{Caller, ConnectionId, ExternalCommand, Generation, wall_clock_us};
+use crate::wasm::Request;
 
 /// The id of the only connection on other frontends.
 pub(crate) const ELSEWHERE: u64 = 77;
@@ -228,16 +229,18 @@ impl Backend for Fake {
         self.contexts.lock().push(context);
         async move {
             match statement {
-                Statement::Module(Request::Text(text)) => match text.as_str() {
-                    "HANG" => std::future::pending().await,
-                    "LATE MEBIBYTE" => {
-                        self.late_answers.cancelled().await;
-                        self.answer(Reply::bytes(vec![7; 1 << 20]))
-                    }
-                    text => self.statement(text),
+                Statement::Module(request) => match &**request.for_sandbox() {
+                    Request::Text(text) => match text.as_str() {
+                        "HANG" => std::future::pending().await,
+                        "LATE MEBIBYTE" => {
+                            self.late_answers.cancelled().await;
+                            self.answer(Reply::bytes(vec![7; 1 << 20]))
+                        }
+                        text => self.statement(text),
+                    },
+                    Request::Bytes(bytes) => self.answer(Reply::bytes(bytes.clone())),
+                    Request::Http(packed) => self.http(packed).await,
                 },
-                Statement::Module(Request::Bytes(bytes)) => self.answer(Reply::bytes(bytes)),
-                Statement::Module(Request::Http(packed)) => self.http(&packed).await,
                 Statement::Select(scope, sql) => {
                     self.scopes.lock().push(scope);
                     match sql.as_str() {
@@ -276,7 +279,11 @@ impl Backend for Fake {
         async move { columns }.boxed()
     }
 
-    fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
+    fn http_failure<'a>(
+        &'a self,
+        _module: Option<&'a str>,
+        failure: Failure,
+    ) -> BoxFuture<'a, Option<HttpAnswer>> {
         let code = failure.code.to_string();
         let answer = HttpAnswer::json(400, failure.message).with_header("errno", code);
         let answer = (!self.has_no_module.load(Ordering::Relaxed)).then_some(answer);

@@ -9,15 +9,13 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, FusedFuture};
 use parking_lot::Mutex;
 use quorate_wire::api::failure_json;
-use quorate_wire::{
-    Body, BodyPart, Codec, Failure, Header, HttpAnswer, HttpRequest, Reply, errors,
-};
+use quorate_wire::{Body, BodyPart, Failure, Header, HttpAnswer, HttpRequest, Reply, errors};
 
 use crate::session::diagnostics::shortened;
 use crate::session::execute::Ended;
 use crate::session::running::{Effect, Running};
 use crate::session::{
-    Answer, Consistency, Request, Session, Sessions, Statement, StatementContext,
+    Answer, AuditEvent, Call, Consistency, Request, Session, Sessions, Statement, StatementContext,
 };
 
 /// The beginning of a path that names a module.
@@ -35,6 +33,9 @@ const UNAVAILABLE: u16 = 503;
 const UNKNOWN: u16 = 500;
 /// The lowest status of an answer that refuses a request.
 const REFUSED_MIN: u16 = 400;
+
+/// The answer of a module with the LSN on which it is based, or the reason why there is none.
+type Answered = Result<(HttpReply, u64), Failure>;
 
 /// The answer to an HTTP request, with the contents of its documents.
 #[derive(Clone, PartialEq, Eq)]
@@ -87,18 +88,13 @@ impl HttpTally {
 impl HttpReply {
     /// Puts the contents of documents and keys into an answer. `documents` are in the order of its
     /// parts.
-    pub(crate) fn new(answer: HttpAnswer, documents: Vec<Bytes>) -> Self {
+    fn new(answer: HttpAnswer, documents: Vec<Bytes>) -> Self {
         let mut documents = documents.into_iter();
         let body = answer.body.into_iter().filter_map(|part| match part {
             BodyPart::Bytes(bytes) => Some(bytes.into()),
             BodyPart::Document(_) | BodyPart::Keys { .. } => documents.next(),
         });
         Self { status: answer.status, headers: answer.headers, body: body.collect() }
-    }
-
-    /// Returns the status if the answer refuses its request.
-    pub(crate) fn error_status(&self) -> Option<u16> {
-        Some(self.status).filter(|status| *status >= REFUSED_MIN)
     }
 
     /// Returns a text as the answer of the host itself.
@@ -118,29 +114,23 @@ impl Session {
     ///
     /// If the future is dropped, the request is cancelled. A command that was already proposed may
     /// still take effect.
-    pub async fn execute_http(&mut self, request: &HttpRequest) -> HttpReply {
+    pub async fn execute_http(&mut self, request: HttpRequest) -> HttpReply {
         self.forget_answer();
         let began = Instant::now();
-        let statement = format!("{} {}", request.method, request.path);
-        let result = self.ask_module(request, &statement).await;
-        self.sessions.note(began, result.is_err());
-        let error = match &result {
-            Ok(reply) => reply.error_status().unwrap_or(0),
-            Err(failure) => failure.code,
-        };
-        let statement = &statement;
-        self.audit(&Ended { began, error, rows: 0, is_query: false, statement });
-        match result {
-            Ok(reply) => reply,
-            Err(failure) => self.sessions.http_failure_at(&request.path, failure).await,
+        let statement = &format!("{} {}", request.method, request.path);
+        let path = &statement[request.method.len() + 1..];
+
+        let answered = self.ask_module(request, statement).await;
+        self.sessions.note(began, answered.is_err());
+        let ended = Ended { began, error: 0, rows: 0, is_query: false, statement };
+        self.sessions.audit_answer(&answered, || self.audit_event(&ended));
+        match answered {
+            Ok((reply, _)) => reply,
+            Err(failure) => self.sessions.http_failure(path, failure).await,
         }
     }
 
-    async fn ask_module(
-        &mut self,
-        request: &HttpRequest,
-        statement: &str,
-    ) -> Result<HttpReply, Failure> {
+    async fn ask_module(&mut self, mut request: HttpRequest, statement: &str) -> Answered {
         self.refresh_user()?;
         let running = self.begin(statement, false);
         // Clients may write through one frontend and read through the next, without a session that
@@ -149,23 +139,15 @@ impl Session {
             "GET" | "HEAD" | "OPTIONS" => (Consistency::Linearizable, Effect::None),
             _ => (Consistency::LinearizableChange, Effect::Possible),
         };
-        let packed = self.route(request, &running).await?;
+        if let Some(path) = self.route(&request.path, &running).await? {
+            request.path = path.to_owned();
+        }
         let context = StatementContext { consistency, ..self.context(&running) };
         let backend = self.sessions.backend();
-        let answer = backend.execute(context, Statement::Module(Request::Http(packed)));
-        let Answer { reply, lsn, documents, .. } =
-            wait(&running, effect, statement, answer).await?;
-        self.take_over(lsn, &reply.session);
-        match reply {
-            Reply { body: Body::Http(answer), .. } => Ok(HttpReply::new(answer, documents)),
-            _ => {
-                let code = match effect {
-                    Effect::None => errors::OTHER,
-                    Effect::Possible => errors::OUTCOME_UNKNOWN,
-                };
-                Err(Failure::of(code, "the module gave no HTTP answer"))
-            }
-        }
+        let answer = backend.execute(context, Statement::Module(Request::of_http(request)));
+        let answer = wait(&running, effect, statement, answer).await?;
+        self.take_over(answer.lsn, &answer.reply.session);
+        http_reply(answer, effect)
     }
 
     /// Waits until this frontend has applied all writes that any frontend has acknowledged. An HTTP
@@ -183,24 +165,36 @@ impl Session {
         }
     }
 
-    /// Chooses the module of a request, and returns the request as that module gets it.
-    pub(super) async fn route(
+    /// Chooses the module that a path names, and returns the path within that module. Returns
+    /// `None` if the default module gets the whole path.
+    pub(super) async fn route<'p>(
         &mut self,
-        request: &HttpRequest,
+        path: &'p str,
         running: &Running,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Option<&'p str>, Failure> {
         self.store("module", "".into());
-        let Some((name, path)) = named(&request.path) else { return Ok(request.pack()) };
+        let Some((name, within)) = named(path) else { return Ok(None) };
         if !self.sessions.backend().has_path(name) {
             // Another frontend may have acknowledged the activation of the module.
             self.wait_for_acknowledged(running).await?;
             if !self.sessions.backend().has_path(name) {
-                return Ok(request.pack());
+                return Ok(None);
             }
         }
         self.store("module", name.into());
-        Ok(HttpRequest { path: path.to_owned(), ..request.clone() }.pack())
+        Ok(Some(within))
     }
+}
+
+fn http_reply(Answer { reply, lsn, documents, .. }: Answer, effect: Effect) -> Answered {
+    let Reply { body: Body::Http(answer), .. } = reply else {
+        let code = match effect {
+            Effect::None => errors::OTHER,
+            Effect::Possible => errors::OUTCOME_UNKNOWN,
+        };
+        return Err(Failure::of(code, "the module gave no HTTP answer"));
+    };
+    Ok((HttpReply::new(answer, documents), lsn))
 }
 
 /// Splits `/modules/NAME/path` into the name and the path.
@@ -246,16 +240,42 @@ fn repeatable(failure: Failure) -> Failure {
 }
 
 impl Sessions {
-    /// Returns the answer to an HTTP request that failed. The default module decides its form.
-    /// Without a module the answer is a text, with status 500 if the outcome is unknown, else 503.
-    /// Clients without a valid login always get status 401, and those without a privilege 403.
-    pub async fn http_failure(&self, failure: Failure) -> HttpReply {
-        self.http_failure_at("", failure).await
+    /// Lets a module answer a call outside of a session, and records the call in the audit log.
+    /// `call` is an error if the client has sent no valid one. `event` names client and call.
+    pub(crate) async fn execute_call(
+        &self,
+        context: StatementContext,
+        call: Result<Call, Failure>,
+        event: impl FnOnce() -> AuditEvent,
+    ) -> Result<HttpReply, Failure> {
+        let answer = match call {
+            Ok(call) => self.backend().execute(context, Statement::Module(call.into())).await,
+            Err(failure) => Err(failure),
+        };
+        let answered = answer.and_then(|answer| http_reply(answer, Effect::Possible));
+        self.audit_answer(&answered, event);
+        answered.map(|(reply, _)| reply)
     }
 
-    /// Works as [`http_failure`](Self::http_failure), with the module that a path chooses. If that
-    /// module is not active, the status is 404.
-    pub async fn http_failure_at(&self, path: &str, failure: Failure) -> HttpReply {
+    /// Adds the end of a request to its event, and records that in the audit log.
+    fn audit_answer(&self, answered: &Answered, event: impl FnOnce() -> AuditEvent) {
+        if !self.audit().is_on() {
+            return;
+        }
+        let (error, lsn) = match answered {
+            Ok((reply, lsn)) if reply.status >= REFUSED_MIN => (reply.status, *lsn),
+            Ok((_, lsn)) => (0, *lsn),
+            Err(failure) => (failure.code, 0),
+        };
+        let event = event();
+        self.audit().record(AuditEvent { error, lsn: lsn.max(event.lsn), ..event });
+    }
+
+    /// Returns the answer to an HTTP request that failed. The module that its path chooses decides
+    /// the form. If the path names a module that is not active, the status is 404. Without a module
+    /// the answer is a text, with status 500 if the outcome is unknown, else 503. Clients without a
+    /// valid login always get status 401, and those without a privilege 403.
+    pub async fn http_failure(&self, path: &str, failure: Failure) -> HttpReply {
         let backend = self.backend();
         let module = named(path).map(|(name, _)| name).filter(|name| backend.has_path(name));
         self.failure_of(module, failure).await
@@ -283,11 +303,7 @@ impl Sessions {
         let refusals = [(errors::ACCESS_DENIED, UNAUTHORIZED), (errors::DENIED, FORBIDDEN)];
         let refusal = refusals.iter().find(|(error, _)| error.is(&failure));
         let refusal = refusal.map(|(_, status)| *status);
-        let rendered = match module {
-            Some(name) => backend.http_failure_of(name, failure).await,
-            None => backend.http_failure(failure).await,
-        };
-        let reply = match rendered {
+        let reply = match backend.http_failure(module, failure).await {
             Some(answer) => HttpReply::new(answer, Vec::new()),
             None => HttpReply::text(status, &message),
         };

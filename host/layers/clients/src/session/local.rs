@@ -47,7 +47,7 @@ impl Sessions {
         let is_query = is_query(sql);
         let statement = match is_query {
             true => Statement::Select(self.local_scope(&user), sql.to_owned()),
-            false => Statement::Module(Request::Text(sql.to_owned())),
+            false => Statement::Module(Request::of_text(sql.to_owned())),
         };
         let backend = self.backend();
         let late = |_| Failure::of(errors::TIMEOUT, "the statement took too long");

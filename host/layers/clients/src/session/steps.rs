@@ -98,7 +98,7 @@ impl Steps {
                 // The next step must see the command of this one.
                 (context.consistency, context.foreign_position) = (Consistency::Session, None);
             }
-            statement = Statement::Module(Request::Text(follow_up.statement));
+            statement = Statement::Module(Request::of_text(follow_up.statement));
         }
         Err(Failure::of(errors::INTERRUPTED, format!("a statement has at most {STEPS_MAX} steps")))
     }

@@ -24,7 +24,7 @@ use self::request::WatchRequest;
 pub use self::result::LiveResult;
 use self::stream::ResultStream;
 use super::identity::Identity;
-use super::{Application, FrontendServices, Session};
+use super::{Application, Call, FrontendServices, Session};
 use crate::query::{Memory, Scope};
 use crate::types::{Caller, EventPosition};
 
@@ -39,8 +39,8 @@ pub struct LiveQuery {
 }
 
 pub enum QueryKind {
-    /// A query of the service, with its arguments as JSON.
-    Call { name: String, arguments: Vec<u8> },
+    /// A query of the service.
+    Call(Call),
     /// A `SELECT` from the tables of the service. Its result is a digest of the rows, which tells
     /// the console when to read them again.
     Select { scope: Box<Scope>, sql: String },

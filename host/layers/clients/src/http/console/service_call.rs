@@ -71,7 +71,7 @@ async fn run(
         headers: passed_headers(headers),
         body: body.into(),
     };
-    let reply = session.execute_http(&request).await;
+    let reply = session.execute_http(request).await;
 
     // With the position, the page's next statement sees the call's rows at every frontend.
     let position = session.take_changes().last_lsn.map(|last| last.to_string());

@@ -55,7 +55,7 @@ async fn run(
         body: receive(body, PACKET_BYTES_MAX).await?.into(),
     };
 
-    let Some(application) = session.application(&request).await? else {
+    let Some(application) = session.application(&request, None).await? else {
         let failure =
             refusal.unwrap_or_else(|| invalid(format!("the module '{module}' is no service")));
         session.audit_route(&request, began, Some(&failure));

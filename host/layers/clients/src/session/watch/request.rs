@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 
 use super::{LiveQuery, QueryKind};
 use crate::query::Scope;
+use crate::session::{Call, json_text};
 
 /// Maximum bytes of a request, and of the calls and arguments of all queries of one stream.
 pub(super) const QUERY_BYTES_MAX: usize = 1 << 20;
@@ -80,10 +81,9 @@ impl WatchRequest {
             let message = format!("a request for live queries has at most {QUERY_BYTES_MAX} bytes");
             return Err(Failure::of(errors::TOO_LARGE, message));
         }
-        // Editors on Windows begin a file with a byte order mark.
-        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+        let text = json_text(body).map_err(|reason| malformed(&reason))?;
         let RequestBody { stream, add, remove } =
-            serde_json::from_slice(body).map_err(|error| malformed(&error.to_string()))?;
+            serde_json::from_str(text).map_err(|error| malformed(&error.to_string()))?;
 
         if add.keys().any(|name| !(1..=NAME_BYTES_MAX).contains(&name.len())) {
             return Err(malformed(&format!("a NAME has 1 to {NAME_BYTES_MAX} bytes")));
@@ -99,7 +99,7 @@ impl QueryBody {
             (Self { call: Some(name), arguments, select: None }, _) => {
                 let arguments = arguments.map_or_else(|| "{}".to_owned(), |sorted| sorted.0);
                 let identity = format!("{arguments}{name}");
-                (identity, QueryKind::Call { name, arguments: arguments.into_bytes() })
+                (identity, QueryKind::Call(Call::of_live_query(name, arguments.into())))
             }
             (Self { call: None, arguments: None, select: Some(sql) }, Some(scope)) => {
                 (format!("select {sql}"), QueryKind::Select { scope: Box::new(scope.clone()), sql })
@@ -114,7 +114,7 @@ impl LiveQuery {
     /// Returns the bytes of the client's text.
     pub(super) fn text_bytes(&self) -> usize {
         match &self.kind {
-            QueryKind::Call { name, arguments } => name.len() + arguments.len(),
+            QueryKind::Call(call) => call.name().len() + call.json().map_or(0, <[u8]>::len),
             QueryKind::Select { sql, .. } => sql.len(),
         }
     }

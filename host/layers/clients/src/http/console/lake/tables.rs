@@ -37,7 +37,7 @@ impl Table {
         let path = format!("/v1/{catalog}/namespaces/{namespace}/{kind}/{table}{rest}");
         let request =
             HttpRequest { method: "GET".to_owned(), path, query, ..HttpRequest::default() };
-        Ok(open(sessions, peer, login)?.execute_http(&request).await)
+        Ok(open(sessions, peer, login)?.execute_http(request).await)
     }
 }
 

@@ -1,0 +1,129 @@
+//! Checks the idempotency key of a request, and finds the answer that the state keeps for it.
+
+use quorate_wire::{Codec, Failure, Reply, errors};
+
+use super::application::add_command_position;
+use super::resolve::{RequestKind, ResolvedRequest};
+use crate::session::Request;
+use crate::state_machine::{KeptAnswer, UsedKey};
+use crate::types::{Feature, IdempotencyKey, Lsn, Outcome};
+
+/// Maximum length of a key, in bytes.
+const KEY_BYTES_MAX: usize = 255;
+
+fn unreadable(reason: impl ToString) -> Failure {
+    Failure::of(errors::OUTCOME_UNKNOWN, reason.to_string())
+}
+
+impl ResolvedRequest {
+    /// Returns the key of a request that may change something, if the module asks the host to
+    /// honour it.
+    pub(super) fn idempotency_key(
+        &self,
+        user: u64,
+        request: &Request,
+    ) -> Result<Option<IdempotencyKey>, Failure> {
+        let may_change = match (self.kind, request.method()) {
+            (RequestKind::Query, _) | (_, None | Some("GET" | "HEAD" | "OPTIONS")) => false,
+            (RequestKind::Command, Some(method)) => method == "POST",
+            (RequestKind::Batch | RequestKind::Undeclared, Some(_)) => true,
+        };
+        if !may_change || !self.active.module.api().is_some_and(|api| api.has_idempotency_keys) {
+            return Ok(None);
+        }
+        let sent = request.sent_key();
+        let Some(text) = &sent.text else { return Ok(None) };
+
+        let is_plain = text.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
+        if !(1..=KEY_BYTES_MAX).contains(&text.len()) || !is_plain || sent.is_ambiguous {
+            let message = format!(
+                "send one Idempotency-Key with 1 to {KEY_BYTES_MAX} printable characters of ASCII, \
+                 such as a UUID"
+            );
+            return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+        }
+
+        let Some(hash) = request.hash_for_key() else { return Ok(None) };
+        let key = IdempotencyKey { text: text.clone(), request: hash, floor: None };
+        let key = self.without_quotes(user, key)?;
+        match &sent.floor {
+            Some(floor) => self.with_floor(key, floor).map(Some),
+            None => Ok(Some(key)),
+        }
+    }
+
+    /// Adds a floor to its key. Below level 9 the answers stay, as without a floor.
+    fn with_floor(&self, key: IdempotencyKey, floor: &str) -> Result<IdempotencyKey, Failure> {
+        match (floor.parse::<u64>(), key.client_and_number()) {
+            (Ok(floor), Some((_, number))) if floor <= number => {
+                let floor = self.view.level().has(Feature::KeyFloors).then_some(floor);
+                Ok(IdempotencyKey { floor, ..key })
+            }
+            _ => {
+                let message = "with an Idempotency-Floor, the Idempotency-Key must end in a dot \
+                               and a number that is at least the floor, as in f81d4fae.17 with the \
+                               floor 15";
+                Err(Failure::of(errors::INVALID_ARGUMENT, message))
+            }
+        }
+    }
+
+    /// Reads a key in quotes, as the IETF's draft writes it, as the text within. A key that was
+    /// stored with its quotes keeps them, and below level 8 any frontend may store it so.
+    fn without_quotes(&self, user: u64, key: IdempotencyKey) -> Result<IdempotencyKey, Failure> {
+        let inner = key.text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+        let Some(inner) = inner else { return Ok(key) };
+        if !self.view.level().has(Feature::UnquotedKeys) || self.used_key(user, &key)?.is_some() {
+            return Ok(key);
+        }
+        if inner.is_empty() {
+            let message =
+                "the Idempotency-Key is empty; send a new one for each request, such as a UUID";
+            return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+        }
+        let parts = inner.split(r"\\").map(|part| part.replace(r#"\""#, "\""));
+        Ok(IdempotencyKey { text: parts.collect::<Vec<_>>().join(r"\"), ..key })
+    }
+
+    fn used_key(&self, user: u64, key: &IdempotencyKey) -> Result<Option<UsedKey>, Failure> {
+        self.view.used_key(self.active.name(), user, key).map_err(unreadable)
+    }
+
+    /// Returns the reply that a user has got for a key, with its LSN.
+    ///
+    /// # Errors
+    /// The refusal that the user has got, or 1210 if the key was for another request.
+    pub(super) fn first_answer(
+        &self,
+        user: u64,
+        key: &IdempotencyKey,
+    ) -> Result<Option<(Reply, Lsn)>, Failure> {
+        let KeptAnswer { request, lsn, outcome } = match self.used_key(user, key)? {
+            Some(UsedKey::Answered(answer)) => answer,
+            Some(UsedKey::Released) => {
+                let message = "an Idempotency-Floor has released this Idempotency-Key, so this \
+                               request changed nothing. Give each new request a higher number";
+                return Err(Failure::of(errors::KEY_REUSED, message));
+            }
+            None => return Ok(None),
+        };
+        if request != key.request {
+            let message = "this Idempotency-Key was used for a request with another path or body; \
+                           nothing was changed. Make a new key for each request";
+            return Err(Failure::of(errors::KEY_REUSED, message));
+        }
+        match outcome {
+            Outcome::Applied(packed) => match Reply::unpack(&packed) {
+                Ok(mut reply) => {
+                    let Self { view, active, .. } = self;
+                    let index = |_: &Reply| view.index_of_key(active.name(), user, key, lsn);
+                    add_command_position(view, active, &mut reply, lsn, index);
+                    Ok(Some((reply, lsn)))
+                }
+                Err(error) => Err(unreadable(format!("the first answer cannot be read: {error}"))),
+            },
+            Outcome::Refused(failure) => Err(failure),
+            Outcome::Rejected(rejection) => Err(rejection.failure()),
+        }
+    }
+}
