@@ -48,7 +48,7 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
-use crate::session::{ActiveModule, Application, Step};
+use crate::session::{ActiveModule, Application};
 use crate::session::{Answer, Backend, Sessions, Statement, StatementContext, keep_with};
 use crate::types::Caller;
 use crate::wasm::lower_priority;
@@ -162,11 +162,12 @@ fn charge(memory: &Arc<Memory>, cache_bytes: u64) -> Charge {
     })
 }
 
-fn step<'a>(
+/// Sets whether the answer of a statement counts as a write.
+fn marked<'a>(
     has_written: bool,
     answer: impl Future<Output = Result<Answer, Failure>> + Send + 'a,
-) -> BoxFuture<'a, Result<Step, Failure>> {
-    answer.map_ok(move |answer| Step::new(answer, has_written)).boxed()
+) -> BoxFuture<'a, Result<Answer, Failure>> {
+    answer.map_ok(move |answer| Answer { has_written, ..answer }).boxed()
 }
 
 impl Backend for Services {
@@ -175,43 +176,37 @@ impl Backend for Services {
         context: StatementContext,
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        self.execute_step(context, statement).map_ok(|step| step.answer).boxed()
-    }
-
-    fn execute_step(
-        &self,
-        context: StatementContext,
-        statement: Statement,
-    ) -> BoxFuture<'_, Result<Step, Failure>> {
         let needs_module = matches!(statement, Statement::Module(_) | Statement::CheckChoice);
         let first_start = (needs_module && self.cluster.machine().view().active().is_none())
             .then(|| self.await_first_module(context.deadline));
         let changes = statement.may_change();
-        let step = match statement {
+        let answer = match statement {
             Statement::Module(request) => {
                 let database = context.database.as_deref();
                 match request.text().and_then(|text| browse::Question::of(text, database)) {
-                    Some(question) => step(false, self.browse(context, request, question)),
+                    Some(question) => marked(false, self.browse(context, request, question)),
                     None => self.run_counted(context, request).boxed(),
                 }
             }
-            Statement::Select(scope, sql) => step(changes, self.run_select(context, scope, sql)),
-            Statement::Cluster(statement) => step(changes, self.run_cluster(context, statement)),
+            Statement::Select(scope, sql) => marked(changes, self.run_select(context, scope, sql)),
+            Statement::Cluster(statement) => marked(changes, self.run_cluster(context, statement)),
             Statement::Lifecycle(statement) => {
-                step(changes, self.run_lifecycle(context, statement))
+                marked(changes, self.run_lifecycle(context, statement))
             }
-            Statement::Account(statement) => step(changes, self.run_account(context, statement)),
-            Statement::Wait => step(changes, self.wait(context)),
-            Statement::CheckChoice => step(changes, self.check_choice(context)),
-            Statement::Kill { target, id } => step(changes, self.kill(context, id, target)),
-            Statement::SetSettings(settings) => step(changes, self.set_settings(context, settings)),
+            Statement::Account(statement) => marked(changes, self.run_account(context, statement)),
+            Statement::Wait => marked(changes, self.wait(context)),
+            Statement::CheckChoice => marked(changes, self.check_choice(context)),
+            Statement::Kill { target, id } => marked(changes, self.kill(context, id, target)),
+            Statement::SetSettings(settings) => {
+                marked(changes, self.set_settings(context, settings))
+            }
         };
-        let step = match first_start {
-            Some(started) => started.then(|()| step).boxed(),
-            None => step,
+        let answer = match first_start {
+            Some(started) => started.then(|()| answer).boxed(),
+            None => answer,
         };
-        let step = step.map_err(|failure| self.with_awaited_votes(failure));
-        step.map_ok(|it| Step::new(self.with_contact_warning(it.answer), it.has_written)).boxed()
+        let answer = answer.map_err(|failure| self.with_awaited_votes(failure));
+        answer.map_ok(|answer| self.with_contact_warning(answer)).boxed()
     }
 
     fn until_cut_off(&self) -> BoxFuture<'_, Failure> {

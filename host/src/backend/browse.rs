@@ -44,7 +44,7 @@ impl Services {
             }
             drop(view);
             let turn = StatementContext { module: module.clone(), ..context.clone() };
-            let result = self.run_module(turn, &request).await.map(|step| step.answer);
+            let result = self.run_module(turn, &request).await;
             let view = self.cluster.machine().view();
             let failure = match result {
                 Ok(mut answer) => {

@@ -39,7 +39,7 @@ use crate::cluster::Cluster;
 use crate::contract;
 use crate::raft::ProposeError;
 use crate::session::trace::TimedStage;
-use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Step};
+use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext};
 use crate::state_machine::Active;
 use crate::types::{Action, Caller, Lsn, Outcome, Rejection, Room};
 
@@ -97,14 +97,14 @@ impl Services {
         &self,
         context: StatementContext,
         request: &Request,
-    ) -> Result<Step, Failure> {
+    ) -> Result<Answer, Failure> {
         let mut epilogue = None;
         let mut answer = self.run_stages(&context, request, &mut epilogue).await;
         if let Some(text) = request.text() {
             answer = answer.map_err(|failure| self.with_other_module(&context, text, failure));
         }
-        if let Ok(step) = &mut answer {
-            self.add_position(&context, &mut step.answer);
+        if let Ok(answer) = &mut answer {
+            self.add_position(&context, answer);
         }
         if let Some(statement) = epilogue {
             self.audit_epilogue(&context, &statement, &answer);
@@ -136,10 +136,10 @@ impl Services {
         &self,
         of: &StatementContext,
         statement: &str,
-        answer: &Result<Step, Failure>,
+        answer: &Result<Answer, Failure>,
     ) {
         let Some(sessions) = self.sessions.get().and_then(Weak::upgrade) else { return };
-        let error = match answer.as_ref().map(|step| &step.answer.reply.body) {
+        let error = match answer.as_ref().map(|answer| &answer.reply.body) {
             Ok(quorate_wire::Body::Http(answer)) if answer.status >= 400 => answer.status,
             Ok(_) => 0,
             Err(failure) => failure.code,
@@ -183,7 +183,7 @@ impl Services {
         context: &StatementContext,
         request: &Request,
         epilogue: &mut Option<String>,
-    ) -> Result<Step, Failure> {
+    ) -> Result<Answer, Failure> {
         let progress = Progress::default();
         let is_http = request.is_http();
         let mut stages =
@@ -194,7 +194,7 @@ impl Services {
                 false => stages
                     .as_mut()
                     .poll(waker)
-                    .map_ok(|answer| Step::new(answer, progress.is_proposed())),
+                    .map_ok(|answer| Answer { has_written: progress.is_proposed(), ..answer }),
             }
         }));
         // HTTP clients can turn to another frontend. A proposed command waits for its outcome.
@@ -232,7 +232,7 @@ impl Services {
         let documents = documents
             .and_then(|contents| contents.map_err(|at| documents::missing(&at)))
             .map_err(|failure| documents::unanswered(&failure))?;
-        Ok(Answer { reply, lsn: lsn.0, documents, follow_up: None })
+        Ok(Answer { documents, ..Answer::new(reply, lsn.0) })
     }
 
     /// Proposes a command and waits for its end.

@@ -102,7 +102,7 @@ impl Services {
             Place::Catalogs => {
                 schema.ok_or_else(unknown)?;
                 let show = Request::of_text(ContractStatement::ListCatalogs.to_string());
-                return Ok(self.run_module(context, &show).await?.answer);
+                return self.run_module(context, &show).await;
             }
             Place::Overview(overview) => {
                 let schema = schema.ok_or_else(unknown)?;
@@ -146,11 +146,11 @@ impl Services {
             (Found::Table(name), Place::Partitions { temporary, .. }) => {
                 let kind = if temporary { "TEMPORARY PARTITIONS" } else { "PARTITIONS" };
                 let show = Request::of_text(format!("SHOW {kind} FROM {name}"));
-                Ok(self.run_module(context, &show).await?.answer)
+                self.run_module(context, &show).await
             }
             (Found::Table(name), Place::IndexSchema(..)) => {
                 let describe = Request::of_text(format!("DESC {name}"));
-                Ok(self.run_module(context, &describe).await?.answer)
+                self.run_module(context, &describe).await
             }
             (Found::Table(_), _) => {
                 let nodes = ["partitions", "temp_partitions", "index_schema"];

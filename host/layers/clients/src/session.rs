@@ -100,7 +100,7 @@ pub use services::{
 use sessions::Entry;
 pub use sessions::{CurrentQuery, RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
-pub use steps::{FollowUp, Step, Steps};
+pub use steps::{FollowUp, Steps};
 pub use tally::Counted;
 use tokio_util::sync::CancellationToken;
 use variables::{SessionValues, Values};

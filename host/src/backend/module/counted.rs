@@ -6,7 +6,7 @@ use quorate_wire::{Body, Failure};
 use tokio::time::Instant;
 
 use super::Services;
-use crate::session::{Request, StatementContext, Step};
+use crate::session::{Answer, Request, StatementContext};
 use crate::state_machine::{CallCounter, Machine, OTHER_CALL};
 
 impl Services {
@@ -16,7 +16,7 @@ impl Services {
         &self,
         context: StatementContext,
         request: Request,
-    ) -> Result<Step, Failure> {
+    ) -> Result<Answer, Failure> {
         let counted = CountedRequest::begin(self.cluster.machine(), &context, &request);
         let answer = self.run_module(context, &request).await;
         if let Some(counted) = counted {
@@ -45,8 +45,8 @@ impl CountedRequest {
     }
 
     /// Counts the request with its answer.
-    fn end(mut self, answer: &Result<Step, Failure>) {
-        self.has_failed = match answer.as_ref().map(|step| &step.answer.reply.body) {
+    fn end(mut self, answer: &Result<Answer, Failure>) {
+        self.has_failed = match answer.as_ref().map(|answer| &answer.reply.body) {
             Ok(Body::Http(answer)) => answer.status >= 400,
             Ok(_) => false,
             Err(_) => true,

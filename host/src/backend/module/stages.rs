@@ -405,7 +405,7 @@ impl<'a> StagedRequest<'a> {
                     // They are charged already, even beyond the limit.
                     services.memory.check()?;
                 }
-                return self.stop_with(Answer { reply, lsn, documents, follow_up: None });
+                return self.stop_with(Answer { documents, ..Answer::new(reply, lsn) });
             }
             Err(location) if self.repetitions.missing.as_ref() == Some(&location) => {
                 return Err(documents::missing(&location).into());

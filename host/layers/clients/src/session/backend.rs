@@ -133,6 +133,8 @@ pub struct Answer {
     pub documents: Vec<Bytes>,
     /// The statement that the module wants next. [`Steps`](super::Steps) runs it.
     pub follow_up: Option<FollowUp>,
+    /// True if a command has run, which no `ROLLBACK` undoes.
+    pub has_written: bool,
 }
 
 /// Omits the documents, because keys may be among them.
@@ -146,7 +148,7 @@ impl fmt::Debug for Answer {
 impl Answer {
     /// Creates an answer without documents.
     pub fn new(reply: Reply, lsn: u64) -> Self {
-        Self { reply, lsn, documents: Vec::new(), follow_up: None }
+        Self { reply, lsn, documents: Vec::new(), follow_up: None, has_written: false }
     }
 }
 
@@ -163,25 +165,6 @@ pub trait Backend: Send + Sync + 'static {
         context: StatementContext,
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>>;
-
-    /// Works as [`execute`](Self::execute), and tells whether the statement has changed something.
-    /// By default, a reply without rows and without a change of the session counts as that.
-    fn execute_step(
-        &self,
-        context: StatementContext,
-        statement: Statement,
-    ) -> BoxFuture<'_, Result<super::Step, Failure>> {
-        let answer = self.execute(context, statement);
-        Box::pin(async move {
-            let answer = answer.await?;
-            let is_done = matches!(answer.reply.body, quorate_wire::Body::Done { .. });
-            let has_written = match &answer.follow_up {
-                Some(follow_up) => follow_up.is_after_command,
-                None => is_done && answer.reply.session.is_empty(),
-            };
-            Ok(super::Step::new(answer, has_written))
-        })
-    }
 
     /// Waits until this frontend has lost its contact with a leader, and returns the error with
     /// which an HTTP client is sent to another frontend.

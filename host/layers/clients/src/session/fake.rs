@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 use quorate_base::testing::tls::without_tls;
 use quorate_sql::{AccountStatement, ClusterStatement, KillTarget};
 use quorate_wire::{
-    BodyPart, Codec, Column, ColumnType, Failure, HttpAnswer, HttpRequest, Reply, SessionChange,
-    Value, errors,
+    Body, BodyPart, Codec, Column, ColumnType, Failure, HttpAnswer, HttpRequest, Reply,
+    SessionChange, Value, errors,
 };
 use tokio::time::Instant;
 
@@ -129,8 +129,10 @@ impl Fake {
         self.contexts.lock().iter().any(|context| !context.cancel.is_cancelled())
     }
 
+    /// A reply without rows and without a change of the session counts as a write.
     fn answer(&self, reply: Reply) -> Result<Answer, Failure> {
-        Ok(Answer::new(reply, self.lsn.load(Ordering::Relaxed)))
+        let has_written = matches!(reply.body, Body::Done { .. }) && reply.session.is_empty();
+        Ok(Answer { has_written, ..Answer::new(reply, self.lsn.load(Ordering::Relaxed)) })
     }
 
     /// Answers `/echo` with the request, `/document` with the text of a document between two other
@@ -169,7 +171,7 @@ impl Fake {
         }
         let followed = |statement: &str, is_after_command| {
             let follow_up = Some(super::FollowUp { statement: statement.into(), is_after_command });
-            Ok(Answer { follow_up, ..self.answer(Reply::done())? })
+            Ok(Answer { follow_up, has_written: is_after_command, ..self.answer(Reply::done())? })
         };
         if let Some(next) = text.strip_prefix("THEN ") {
             self.lsn.fetch_add(1, Ordering::Relaxed);

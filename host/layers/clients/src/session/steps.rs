@@ -28,23 +28,6 @@ pub struct FollowUp {
     pub is_after_command: bool,
 }
 
-/// The result of one request to the backend.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct Step {
-    /// The answer.
-    pub answer: Answer,
-    /// True if a command has run, which no `ROLLBACK` undoes.
-    pub has_written: bool,
-}
-
-impl Step {
-    /// Creates the result of a request.
-    pub fn new(answer: Answer, has_written: bool) -> Self {
-        Self { answer, has_written }
-    }
-}
-
 /// The progress of a statement. It outlives the future of [`run`](Self::run), which a session
 /// drops after `KILL`.
 #[derive(Debug, Default)]
@@ -72,9 +55,8 @@ impl Steps {
         let mut pause = PAUSE_MIN;
         let mut joined = Joined::default();
         for _ in 0..STEPS_MAX {
-            let step = sessions.backend().execute_step(context.clone(), statement).await?;
-            let Step { mut answer, has_written } = step;
-            self.has_written |= has_written;
+            let mut answer = sessions.backend().execute(context.clone(), statement).await?;
+            self.has_written |= answer.has_written;
             self.lsn = self.lsn.max(answer.lsn);
             let Some(follow_up) = answer.follow_up.take() else {
                 return Ok(Answer { reply: joined.finish(answer.reply), ..answer });
