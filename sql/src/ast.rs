@@ -57,7 +57,7 @@ mod view;
 
 pub use account::{
     Account, AccountList, AccountStatement, AuthMethod, GrantObject, GrantTarget, Grantee,
-    NewPassword, ObjectPrivilege, PlaceGrant, RoleChoice, SystemPrivilege,
+    NewPassword, ObjectPrivilege, PlaceGrant, PlacePrivileges, RoleChoice, SystemPrivilege,
 };
 pub use alter::{AlterAction, AlterTable, ColumnPosition, FieldPath};
 pub use cluster::{AbortStatement, ClusterStatement, FrontendKind, ModuleRemedy};
@@ -134,6 +134,8 @@ pub enum CatalogStatement {
     CreateTableLike(Box<CreateTableLike>),
     /// `ALTER TABLE`.
     AlterTable(AlterTable),
+    /// `ALTER TABLE .. UNSET TBLPROPERTIES`.
+    UnsetProperties(UnsetProperties),
     /// `DROP TABLE`.
     DropTable(DropTable),
     /// `RECOVER TABLE`: makes a dropped table exist again.
@@ -163,6 +165,8 @@ pub enum CatalogStatement {
     SetCatalog(String),
     /// `GRANT` or `REVOKE` of privileges on objects of the catalog.
     Grant(Box<GrantObject>),
+    /// `GRANT` or `REVOKE` with `READER`, `WRITER` or `IN CATALOG`.
+    PlaceGrant(Box<PlaceGrant>),
     /// `SHOW ..` of an object in the catalog.
     Show(Show),
     /// `DESC table`.

@@ -16,12 +16,11 @@ mod partition_change;
 use quorate_wire::codec;
 
 use crate::{
-    Account, AggregateType, AlterAction, ColumnDef, ColumnPosition, CreateTable, CreateView,
-    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, FieldPath,
-    GrantObject, GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, MaterializedAction,
-    MaterializedLayout, NestedType, ObjectName, ObjectPrivilege, Partition, PartitionBy,
-    PartitionItem, PartitionMethod, PartitionTerm, PartitionValue, PartitionValues, Property,
-    Refresh, Rollup, StructField, TableKey, TimeUnit, ViewColumn,
+    AggregateType, AlterAction, ColumnDef, ColumnPosition, CreateTable, CreateView, DataType,
+    DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, FieldPath, IcebergType,
+    IndexDef, KeyKind, Literal, MaterializedAction, MaterializedLayout, NestedType, ObjectName,
+    Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm, PartitionValue,
+    PartitionValues, Property, Refresh, Rollup, StructField, TableKey, TimeUnit, ViewColumn,
 };
 
 codec!(enum Literal { 0 = String(text), 1 = Number(text), 2 = Boolean(value), 3 = Null });
@@ -140,22 +139,3 @@ codec!(enum AlterAction {
     34 = RenameRollup { from, to },
     18 = DropRollup(name),
 });
-
-codec!(enum ObjectPrivilege {
-    0 = Usage, 1 = CreateDatabase, 2 = CreateTable, 3 = CreateView, 4 = Select, 5 = Insert,
-    6 = Update, 7 = Delete, 8 = Alter, 9 = Drop, 10 = Export, 11 = Refresh,
-    12 = CreateMaterializedView,
-});
-codec!(struct Account { name, host });
-codec!(enum Grantee { 0 = User(account), 1 = Role(name) });
-codec!(enum GrantTarget {
-    0 = Catalogs(names),
-    1 = AllCatalogs,
-    2 = Databases(names),
-    3 = AllDatabases,
-    4 = Tables { views, names },
-    5 = AllTables { views, database },
-    6 = Materialized(names),
-    7 = AllMaterialized(database),
-});
-codec!(struct GrantObject { revoke, privileges, objects, grantee, grantable });

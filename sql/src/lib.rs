@@ -10,8 +10,6 @@
 //!   SQL.
 //! - [`catalog_statement`] parses the statements of the catalog module: StarRocks' DDL, `GRANT` on
 //!   objects, `USE`, `SHOW` and `DESC`. [`catalog_statement_in`] adds Iceberg's grammar.
-//!   [`place_grants`] and [`unset_properties`] parse the forms that a [`CatalogStatement`] cannot
-//!   hold.
 //!
 //! This crate does not parse queries (`SELECT`). [`is_query`] recognises them, and [`tokens`]
 //! splits them into tokens. [`split`] splits a text into statements, and [`placeholders`] and
@@ -77,9 +75,7 @@ pub use bind::{bind, placeholders};
 pub use error::{ErrorKind, ParseError};
 pub use lexer::tokens;
 pub use like::{LikePattern, like_match};
-pub use parser::{CREATE_BRANCH, branch_grant};
 pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};
-pub use parser::{place_grants, unset_properties};
 pub use quote::{quote_ident, quote_string};
 pub use redact::{is_catalog_property, is_secret_property, redacted};
 pub use script::{DUMP_WORDS, for_script, survives_dump};

@@ -45,9 +45,7 @@ use crate::redact::has_secrets;
 use crate::token::{Token, TokenKind};
 
 pub use catalog::{catalog_statement, catalog_statement_in};
-pub use grant::{CREATE_BRANCH, branch_grant, place_grants};
 pub use host::host_statement;
-pub use spark::unset_properties;
 pub use types::data_type;
 
 type Result<T> = std::result::Result<T, ParseError>;

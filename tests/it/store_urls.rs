@@ -1,6 +1,6 @@
 //! Compares how the host, the catalog and the clean-up read the URL of a folder.
 
-use catalog::iceberg::folders;
+use catalog_format::folders;
 use quorate::documents::Location;
 use quorate_lake::Place;
 

@@ -47,11 +47,8 @@ const ALL: [Layered; 7] = [
          wasm|state_machine|maintenance|raft|cluster|query|access|session backend|mysql|grpc|http|rest \
          server format2",
     ),
-    of_crate(
-        "modules/catalog/src/",
-        "shared|starrocks route Catalog|WholeCatalog|AnyCommand|Command released",
-    ),
-    of_crate(ICEBERG, "shared|format state apply prepare front released"),
+    of_crate("modules/catalog/src/", "shared|starrocks route Catalog|Command"),
+    of_crate(ICEBERG, "shared|format state apply prepare front"),
     // Records lie below behaviour, and `lifecycle` tells the features below it of a table.
     Layered {
         sources: ICEBERG,
@@ -134,7 +131,7 @@ fn no_spelling_hides_an_import_from_the_check_of_layers() {
         ("host/layers/clients/src/rest.rs", "use crate::raft;", "rest imports crate::raft"),
         ("host/src/new/a.rs", "", "new is no layer"),
         (keys, "use super::super::{format, apply};", "state imports crate::apply"),
-        (keys, "use crate::released;", "state imports crate::released"),
+        (keys, "use crate::front;", "state imports crate::front"),
         (keys, "use super::lifecycle;", "keys imports crate::state::lifecycle"),
     ] {
         assert_eq!(findings(name, code), [format!("{name}: {wanted}")]);

@@ -13,8 +13,6 @@
 //! | `catalog-format` | Iceberg's documents, names and URLs | `catalog-shared` |
 //! | `catalog-shared` | kinds of rows, privileges, `quorate.changes`, the form of answers | nothing |
 //!
-//! The four crates are internal. Programs may rely on the items that this documentation shows.
-//!
 //! # How a statement is processed
 //!
 //! 1. `route` parses it and passes it to the catalog that it names. The catalog answers a read. A
@@ -48,14 +46,9 @@ use crate::shared::cached::Cached;
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
 
-mod released;
 mod route;
 
-pub use catalog_iceberg::released as iceberg;
-pub use released::{Catalog, Command};
-pub use route::any::AnyCommand;
-pub use shared::model::Ref;
-pub use starrocks::Target;
+pub use route::Command;
 
 /// The schema version of the stored state. It is the same in both versions of the module.
 const SCHEMA: u32 = 9;
@@ -87,11 +80,10 @@ const FUEL: u64 = 1_000_000_000;
 
 /// The state machine of the catalog.
 #[derive(Debug)]
-#[non_exhaustive]
-pub struct WholeCatalog;
+pub struct Catalog;
 
-impl Machine for WholeCatalog {
-    type Command = AnyCommand;
+impl Machine for Catalog {
+    type Command = Command;
 
     fn describe() -> Description {
         Description {
@@ -113,7 +105,7 @@ impl Machine for WholeCatalog {
         store: &dyn ReadStore,
         request: Request<'_>,
         documents: &[Document],
-    ) -> Result<Evaluation<AnyCommand>, Failure> {
+    ) -> Result<Evaluation<Command>, Failure> {
         let evaluation = layer::read(store, |store| {
             // A load reads each of its few rows once.
             let is_write = matches!(request, Request::Http(request) if request.method == "POST");
@@ -132,9 +124,9 @@ impl Machine for WholeCatalog {
     fn apply(
         context: &Context,
         store: &mut dyn WriteStore,
-        command: AnyCommand,
+        command: Command,
     ) -> Result<Reply, Failure> {
-        route::any::apply(context, store, command)
+        route::apply(context, store, command)
     }
 
     fn run_job(
@@ -198,4 +190,4 @@ impl Machine for WholeCatalog {
     }
 }
 
-quorate_guest::export!(WholeCatalog);
+quorate_guest::export!(Catalog);

@@ -15,19 +15,17 @@
 //! are answered here.
 
 use catalog_iceberg as iceberg;
-use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore, clock};
+use quorate_guest::{Context, Failure, Reply, WriteStore, clock, errors};
 
+use crate::shared::cached::Cached;
 use crate::shared::grants::removal;
 use crate::shared::model::Stamp;
-use crate::shared::refusal;
-use crate::shared::sql::Scope;
 use crate::starrocks;
 
-pub mod any;
 mod batch;
 mod check;
 mod choice;
-pub mod command;
+mod command;
 mod comments;
 pub mod grants;
 mod guesses;
@@ -45,25 +43,6 @@ mod views;
 pub use check::check;
 pub use command::Command;
 pub use iceberg::front::http::failure as http_failure;
-pub(crate) use iceberg::state::publication::layer;
-pub use sql::statements;
-
-/// Turns a request into an answer or a command. Only clients of Iceberg send HTTP requests.
-///
-/// # Errors
-/// Fails if a statement is invalid or does not fit the state.
-pub fn evaluate(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>, Failure> {
-    match request {
-        Request::Text(text) => {
-            sql::evaluate(scope, text).map_err(|why| hints::explained(scope, text, why))
-        }
-        Request::Http(request) => {
-            let Scope { context, store, documents, .. } = *scope;
-            Ok(command::wrap(iceberg::front::http::evaluate(context, store, request, documents)))
-        }
-        Request::Bytes(_) => Err(refusal::unsupported("requests in bytes")),
-    }
-}
 
 /// Runs one command.
 ///
@@ -78,6 +57,25 @@ pub fn apply(
         Command::StarRocks(command) => starrocks::apply(context, store, command),
         Command::Iceberg(command) => iceberg::apply(context, store, *command),
         Command::Grant(change) => grants::apply(context, store, &change),
+        Command::Pin(command) => iceberg::apply::holds::apply(context, store, *command),
+        Command::Branch(command) => iceberg::apply::branches::apply(context, store, *command)
+            .map_err(iceberg::apply::conflict),
+        Command::Webhook(command) => iceberg::apply::webhooks::apply(context, store, *command),
+        Command::Mending(step) => times::apply(context, store, *step),
+        Command::Batch(batch) => batch::apply(context, store, *batch),
+        Command::Refused(refused) => {
+            refused.apply(context, store);
+            Ok(Reply::done())
+        }
+        Command::Merge(merge) => {
+            iceberg::apply::merge::run(context, store, *merge).0.map_err(iceberg::apply::conflict)
+        }
+        // After a conflict, the next evaluation finds the reason and gives the restore up.
+        Command::Restore(step) => {
+            iceberg::apply::restore::large::run(context, &mut Cached::new(store), *step)
+                .map(|()| Reply::done())
+                .map_err(|failed| Failure::of(errors::CONFLICT, failed.why.message))
+        }
     }
 }
 

@@ -298,14 +298,94 @@ pub struct GrantObject {
     pub grantable: bool,
 }
 
-/// A part of `GRANT READER`, `GRANT WRITER` or `GRANT .. IN CATALOG`, or of such a `REVOKE`.
+/// `GRANT READER`, `GRANT WRITER` or `GRANT .. IN CATALOG`, or such a `REVOKE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PlaceGrant {
-    /// The catalog that `ALL DATABASES` means; `None` for that of the session.
-    pub catalog: Option<String>,
-    /// The privileges, their objects and the grantee.
-    pub grant: GrantObject,
+    /// True for `REVOKE`.
+    pub revoke: bool,
+    /// The privileges and their objects.
+    pub privileges: PlacePrivileges,
+    /// The user or role that gets or loses the privileges.
+    pub grantee: Grantee,
+    /// `WITH GRANT OPTION`.
+    pub grantable: bool,
+}
+
+/// Privileges on everything in a database or catalog.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PlacePrivileges {
+    /// `READER | WRITER ON DATABASE | CATALOG name, ..`.
+    Bundle {
+        /// True for `WRITER`.
+        writes: bool,
+        /// The databases or catalogs, by name.
+        places: GrantTarget,
+    },
+    /// `privilege, .. ON ALL objects IN CATALOG name`.
+    InCatalog {
+        /// The privileges; empty for `ALL [PRIVILEGES]`.
+        privileges: Vec<ObjectPrivilege>,
+        /// The objects. A database among them has no catalog in its name.
+        objects: GrantTarget,
+        /// The catalog.
+        catalog: String,
+    },
+}
+
+/// A catalog, objects in the catalog, and privileges on them. No privileges stand for all.
+type GrantPart = (Option<String>, GrantTarget, Vec<ObjectPrivilege>);
+
+impl PlaceGrant {
+    /// Returns the plain grants for which the statement stands. Each comes with the catalog that
+    /// `ALL DATABASES` means in it; `None` stands for that of the session.
+    pub fn parts(&self) -> Vec<(Option<String>, GrantObject)> {
+        let parts = match self.privileges.clone() {
+            PlacePrivileges::Bundle { writes, places: GrantTarget::Catalogs(names) } => {
+                names.into_iter().flat_map(|name| bundle(writes, Some(name), None)).collect()
+            }
+            PlacePrivileges::Bundle { writes, places: GrantTarget::Databases(names) } => {
+                names.into_iter().flat_map(|name| bundle(writes, None, Some(name))).collect()
+            }
+            PlacePrivileges::Bundle { .. } => Vec::new(),
+            PlacePrivileges::InCatalog { privileges, mut objects, catalog } => {
+                if let GrantTarget::AllTables { database: Some(database), .. }
+                | GrantTarget::AllMaterialized(Some(database)) = &mut objects
+                {
+                    database.catalog = Some(catalog.clone());
+                }
+                vec![(Some(catalog), objects, privileges)]
+            }
+        };
+
+        let Self { revoke, ref grantee, grantable, .. } = *self;
+        let grant = |(catalog, objects, privileges)| {
+            let grantee = grantee.clone();
+            (catalog, GrantObject { revoke, privileges, objects, grantee, grantable })
+        };
+        parts.into_iter().map(grant).collect()
+    }
+}
+
+/// Returns the privileges of a reader or writer, of either a catalog or a database.
+fn bundle(
+    writes: bool,
+    catalog: Option<String>,
+    database: Option<super::DatabaseName>,
+) -> Vec<GrantPart> {
+    use ObjectPrivilege::{CreateDatabase, CreateTable, CreateView, Select};
+    let mut parts = Vec::new();
+    for views in [false, true] {
+        let objects = GrantTarget::AllTables { views, database: database.clone() };
+        parts.push((catalog.clone(), objects, if writes { Vec::new() } else { vec![Select] }));
+    }
+    if writes {
+        let one = |name| GrantTarget::Databases(vec![name]);
+        let databases = database.map_or(GrantTarget::AllDatabases, one);
+        parts.push((catalog.clone(), databases, vec![CreateTable, CreateView]));
+        let catalog = catalog.map(|name| GrantTarget::Catalogs(vec![name]));
+        parts.extend(catalog.map(|catalog| (None, catalog, vec![CreateDatabase])));
+    }
+    parts
 }
 
 keywords! {
@@ -326,6 +406,8 @@ keywords! {
         Refresh = "REFRESH",
         /// Create materialized views in a database.
         CreateMaterializedView = "CREATE MATERIALIZED VIEW",
+        /// Create branches and tags of a catalog. `GRANT ALL` does not give it.
+        CreateBranch = "CREATE BRANCH",
     }
 }
 
@@ -362,14 +444,16 @@ pub enum GrantTarget {
 }
 
 impl GrantTarget {
-    /// Returns the privileges that can be granted on objects of this type. `ALL` means all of them.
+    /// Returns the privileges that can be granted on objects of this type.
     pub fn privileges(&self) -> &'static [ObjectPrivilege] {
         use ObjectPrivilege::{
-            Alter, CreateDatabase, CreateMaterializedView, CreateTable, CreateView, Delete, Drop,
-            Export, Insert, Refresh, Select, Update, Usage,
+            Alter, CreateBranch, CreateDatabase, CreateMaterializedView, CreateTable, CreateView,
+            Delete, Drop, Export, Insert, Refresh, Select, Update, Usage,
         };
         match self {
-            Self::Catalogs(_) | Self::AllCatalogs => &[Usage, CreateDatabase, Alter, Drop],
+            Self::Catalogs(_) | Self::AllCatalogs => {
+                &[Usage, CreateDatabase, Alter, Drop, CreateBranch]
+            }
             Self::Databases(_) | Self::AllDatabases => {
                 &[CreateTable, CreateView, Alter, Drop, CreateMaterializedView]
             }

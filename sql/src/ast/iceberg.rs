@@ -106,7 +106,6 @@ impl IcebergType {
 
 /// `ALTER TABLE name UNSET TBLPROPERTIES [IF EXISTS] ('key', ..)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct UnsetProperties {
     /// The table.
     pub table: super::ObjectName,

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::ast::{
     Account, AccountList, AccountStatement, AuthMethod, GrantObject, GrantTarget, Grantee,
-    NewPassword, ObjectPrivilege, RoleChoice, SystemPrivilege,
+    NewPassword, ObjectPrivilege, PlaceGrant, PlacePrivileges, RoleChoice, SystemPrivilege,
 };
 use crate::display::{clause, if_exists, if_not_exists, joined, word, write_properties};
 use crate::quote::{plain_or_quoted, quote_double, quote_string};
@@ -169,6 +169,22 @@ impl Display for GrantObject {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let privileges = list_or_all(&self.privileges, ObjectPrivilege::keyword);
         write!(f, "{} {privileges} ON {}", verb(self.revoke), self.objects)?;
+        write_receiver(f, self.revoke, &self.grantee, self.grantable)
+    }
+}
+
+impl Display for PlaceGrant {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ", verb(self.revoke))?;
+        match &self.privileges {
+            PlacePrivileges::Bundle { writes, places } => {
+                write!(f, "{} ON {places}", if *writes { "WRITER" } else { "READER" })?;
+            }
+            PlacePrivileges::InCatalog { privileges, objects, catalog } => {
+                let privileges = list_or_all(privileges, ObjectPrivilege::keyword);
+                write!(f, "{privileges} ON {objects} IN CATALOG {}", plain_or_quoted(catalog))?;
+            }
+        }
         write_receiver(f, self.revoke, &self.grantee, self.grantable)
     }
 }

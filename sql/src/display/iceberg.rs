@@ -1,10 +1,10 @@
-//! Prints `CREATE TABLE` of external catalogs.
+//! Prints `CREATE TABLE` and `ALTER TABLE .. UNSET` of external catalogs.
 
 use std::fmt::{self, Display, Formatter};
 
 use crate::ast::{
     ColumnDef, DataType, IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn,
-    Transformed,
+    Transformed, UnsetProperties,
 };
 use crate::display::{clause, if_not_exists, joined, list, word, write_charset, write_properties};
 use crate::quote::{plain_or_quoted, quote_ident, quote_string};
@@ -108,5 +108,13 @@ impl Display for SortColumn {
         let direction = if self.descending { "DESC" } else { "ASC" };
         let nulls = if self.nulls_first { "FIRST" } else { "LAST" };
         write!(f, "{} {direction} NULLS {nulls}", self.value)
+    }
+}
+
+impl Display for UnsetProperties {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let keys: Vec<_> = self.keys.iter().map(|key| quote_string(key)).collect();
+        let if_exists = word(self.if_exists, " IF EXISTS");
+        write!(f, "ALTER TABLE {} UNSET TBLPROPERTIES{if_exists} ({})", self.table, keys.join(", "))
     }
 }

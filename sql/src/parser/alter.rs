@@ -13,6 +13,9 @@ impl Parser<'_> {
         if self.accept("EXECUTE") {
             return self.execute(name);
         }
+        if self.accept("UNSET") {
+            return self.unset_properties(name).map(CatalogStatement::UnsetProperties);
+        }
         if self.accept_words(&["DISABLE", "KEYS"]) || self.accept_words(&["ENABLE", "KEYS"]) {
             return Ok(CatalogStatement::AlterTable(AlterTable { name, actions: Vec::new() }));
         }

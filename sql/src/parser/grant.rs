@@ -6,18 +6,14 @@
 
 use crate::ast::{
     AccountStatement, CatalogStatement, DatabaseName, GrantObject, GrantTarget, Grantee,
-    IntegrationStatement, ObjectName, ObjectPrivilege, SystemPrivilege,
+    IntegrationStatement, ObjectName, ObjectPrivilege, PlaceGrant, SystemPrivilege,
 };
 use crate::error::{ErrorKind, ParseError};
 use crate::limits::OBJECT_CHARS_MAX;
 use crate::parser::{Parser, Result};
 use crate::token::{Token, TokenKind};
 
-mod branches;
 mod places;
-
-pub use branches::{CREATE_BRANCH, branch_grant};
-pub use places::place_grants;
 
 /// The maximum number of parts of a name: `catalog.database.table`.
 const NAME_PARTS_MAX: usize = 3;
@@ -150,6 +146,12 @@ impl Parser<'_> {
 
     /// Parses the rest of `GRANT` or `REVOKE` of privileges on objects of the catalog.
     pub(super) fn grant_on_objects(&mut self, revoke: bool) -> Result<CatalogStatement> {
+        if let Some(privileges) = self.place_privileges()? {
+            let (grantee, grantable) = self.receiver(revoke, true)?;
+            let grant = PlaceGrant { revoke, privileges, grantee, grantable };
+            return Ok(CatalogStatement::PlaceGrant(Box::new(grant)));
+        }
+
         let written = self.written_privileges()?;
         let objects = self.grant_target()?;
         let privileges = self.privileges(

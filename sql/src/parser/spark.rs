@@ -1,10 +1,9 @@
 //! Parses Spark's spellings of clauses, types and transforms, in Iceberg catalogs.
 
 use crate::ast::{
-    AlterAction, CreateTable, DataType, IcebergType, PartitionColumn, Property, UnsetProperties,
+    AlterAction, CreateTable, DataType, IcebergType, ObjectName, PartitionColumn, Property,
+    UnsetProperties,
 };
-use crate::error::ParseError;
-use crate::lexer::Lexer;
 use crate::parser::{Parser, Result};
 
 /// Spark's names of transforms, and those of Iceberg.
@@ -17,36 +16,6 @@ const TRANSFORMS: [(&str, &str); 6] = [
     ("date_hour", "hour"),
 ];
 
-/// Parses `ALTER TABLE .. UNSET TBLPROPERTIES`. Returns `None` for any other text.
-///
-/// # Errors
-///
-/// Fails if such a statement does not follow the grammar.
-pub fn unset_properties(text: &str) -> std::result::Result<Option<UnsetProperties>, ParseError> {
-    let mut tokens = Lexer::new(text).map_while(Result::ok);
-    let mut is_next = |word| tokens.next().is_some_and(|token| token.is_word(word));
-    // The first token after a part of the name that is no dot begins the action.
-    let is_unset = is_next("ALTER")
-        && is_next("TABLE")
-        && tokens
-            .skip(1)
-            .step_by(2)
-            .find(|it| it.text != ".")
-            .is_some_and(|it| it.is_word("UNSET"));
-    if !is_unset {
-        return Ok(None);
-    }
-    Parser::whole(text, |p| {
-        p.expect_words(&["ALTER", "TABLE"])?;
-        let table = p.object_name("a table name")?;
-        p.expect("UNSET")?;
-        p.accept_any(&["TBLPROPERTIES", "PROPERTIES"]);
-        let if_exists = p.if_exists()?;
-        let keys = p.parenthesised(|p| p.property_part("a property name"))?;
-        Ok(Some(UnsetProperties { table, if_exists, keys }))
-    })
-}
-
 /// Returns the name that a transform has in Iceberg.
 pub(super) fn transform_name(written: &str) -> &str {
     let found = TRANSFORMS.iter().find(|(name, _)| name.eq_ignore_ascii_case(written));
@@ -54,6 +23,14 @@ pub(super) fn transform_name(written: &str) -> &str {
 }
 
 impl Parser<'_> {
+    /// Parses the rest of `ALTER TABLE .. UNSET`.
+    pub(super) fn unset_properties(&mut self, table: ObjectName) -> Result<UnsetProperties> {
+        self.accept_any(&["TBLPROPERTIES", "PROPERTIES"]);
+        let if_exists = self.if_exists()?;
+        let keys = self.parenthesised(|p| p.property_part("a property name"))?;
+        Ok(UnsetProperties { table, if_exists, keys })
+    }
+
     /// Parses a type under a name that only Spark has, if such a type begins here.
     pub(super) fn spark_type(&mut self) -> Option<DataType> {
         if !self.iceberg {

@@ -3,7 +3,7 @@
 
 mod mysql;
 
-use catalog::iceberg::metadata::{Commit, NewTable, NewView, Table, View, plain};
+use catalog_format::metadata::{Commit, NewTable, NewView, Table, View, plain};
 use quorate_avro::{Budget, lists};
 use quorate_lake::{manifests, metadata::Metadata};
 

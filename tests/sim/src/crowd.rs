@@ -6,7 +6,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use catalog::iceberg::metadata::outline::LARGE_BYTES;
+use catalog_format::metadata::outline::LARGE_BYTES;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 

@@ -9,8 +9,8 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use catalog::WholeCatalog;
-use catalog::iceberg::moments::{TAG_ORDER, UNDO};
+use catalog::Catalog;
+use catalog_iceberg::state::moments::{TAG_ORDER, UNDO};
 use quorate::faults::{Defect, has_defect};
 use quorate::wasm::{
     self, CallAccounts, ClientSession, EntryContext, Evaluation, Fault, JobChange, Native,
@@ -363,7 +363,7 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
                 let store = Store::new(store, CATALOG);
                 // One page has room for all tables of a simulation.
                 let name = RelationName::new("quorate", "warehouse_tables");
-                let page = WholeCatalog::scan(&context(entry), &store, &name, &[], None)?;
+                let page = Catalog::scan(&context(entry), &store, &name, &[], None)?;
                 Ok(Evaluation::Reply(Reply::bytes(pack_rows(&page.rows))))
             }
             wasm::Request::Bytes(bytes) => {
@@ -376,18 +376,18 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
             }
             wasm::Request::Text(text) => {
                 let store = Store::of_catalog(store, entry, text.starts_with("RUN TASK"));
-                evaluate::<WholeCatalog>(&store, entry, session, Request::Text(text), documents)
+                evaluate::<Catalog>(&store, entry, session, Request::Text(text), documents)
             }
             wasm::Request::Http(packed) => {
                 let http = HttpRequest::unpack(packed).map_err(malformed)?;
                 let store = Store::of_catalog(store, entry, http.method == "POST");
-                evaluate::<WholeCatalog>(&store, entry, session, Request::Http(&http), documents)
+                evaluate::<Catalog>(&store, entry, session, Request::Http(&http), documents)
             }
         }
     }
 
     fn http_failure(&self, failure: &Failure) -> HttpAnswer {
-        WholeCatalog::http_failure(failure)
+        Catalog::http_failure(failure)
     }
 
     fn apply(
@@ -401,11 +401,11 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
         };
         let mut store = Store::of_catalog(store, entry, false);
         match (self.installed.way(), verdicts::spoiled(command)) {
-            (Way::JudgesAgain, Some(other)) => return apply::<WholeCatalog>(store, entry, &other),
+            (Way::JudgesAgain, Some(other)) => return apply::<Catalog>(store, entry, &other),
             (Way::OverlooksRule, Some(_)) => store.hidden_key = Some(verdicts::overlooked_key()),
             _ => {}
         }
-        apply::<WholeCatalog>(store, entry, command)
+        apply::<Catalog>(store, entry, command)
     }
 
     /// Runs a job of the catalog. `kv` has none, because no simulated client sends `EXPIRE`.
@@ -416,12 +416,7 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
         key: &[u8],
         payload: &[u8],
     ) -> Result<(), Failure> {
-        WholeCatalog::run_job(
-            &context(entry),
-            &mut Store::of_catalog(store, entry, false),
-            key,
-            payload,
-        )
+        Catalog::run_job(&context(entry), &mut Store::of_catalog(store, entry, false), key, payload)
     }
 
     fn migrate(

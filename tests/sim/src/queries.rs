@@ -1,7 +1,7 @@
 //! The queries of a worker. The host runs no `SELECT` on a module that is compiled in, so a
 //! request in bytes gets the same rows from the relations of the catalog, at one LSN.
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use quorate::types::format_time;
 use quorate_guest::{Context, Machine, ReadStore};
 use quorate_wire::{Column, Failure, RelationName, Rows, Value, unpack_rows};
@@ -135,7 +135,7 @@ fn scan(context: &Context, store: &dyn ReadStore, name: &str) -> Result<Vec<Vec<
     let (name, mut rows) = (RelationName::new("quorate", name), Vec::new());
     let mut cursor: Option<Vec<u8>> = None;
     loop {
-        let page = WholeCatalog::scan(context, store, &name, &[], cursor.as_deref())?;
+        let page = Catalog::scan(context, store, &name, &[], cursor.as_deref())?;
         rows.extend(page.rows);
         cursor = page.next;
         if cursor.is_none() {

@@ -10,9 +10,9 @@ mod rows;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use catalog::iceberg::command::{Action, Named, Swap, Target};
-use catalog::iceberg::maintenance::model::Step;
-use catalog::iceberg::metadata::outline::has_digest;
+use catalog_format::metadata::outline::has_digest;
+use catalog_iceberg::state::command::{Action, Named, Swap, Target};
+use catalog_iceberg::state::maintenance::model::Step;
 use moments::Moments;
 use quorate::documents::{Location, MemoryDocuments};
 use quorate::types::Lsn;
@@ -102,8 +102,8 @@ impl Tables {
     /// A message if the new metadata file is not in the warehouse, if a new snapshot does not
     /// follow the last one, if an earlier file has disappeared, or if there is no such table.
     pub fn apply(&mut self, lsn: Lsn, command: &[u8]) -> Result<(), String> {
-        let command = catalog::AnyCommand::unpack(command).map_err(|error| error.to_string())?;
-        let Some(catalog::Command::Iceberg(command)) = command.into_plain() else { return Ok(()) };
+        let command = catalog::Command::unpack(command).map_err(|error| error.to_string())?;
+        let Some(command) = command.into_iceberg() else { return Ok(()) };
         self.moments.commands += 1;
         match command.action {
             _ if self.is_off => return Ok(()),

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use quorate_sql::{
-    Account, AccountStatement, CREATE_BRANCH, DatabaseName, GrantObject, GrantTarget, Grantee,
-    ObjectName, ObjectPrivilege, SystemPrivilege, quote_string,
+    Account, AccountStatement, DatabaseName, GrantObject, GrantTarget, Grantee, ObjectName,
+    ObjectPrivilege, SystemPrivilege, quote_string,
 };
 use quorate_wire::{Constraint, Failure, Operator, Value};
 
@@ -177,21 +177,20 @@ pub fn statements(
         statements.push((None, grant.to_string()));
     }
     for ((object, grantable), privileges) in objects.into_iter().flatten() {
-        let grant = GrantObject {
-            revoke: false,
-            privileges: privileges.iter().filter_map(|name| privilege(name)).collect(),
-            objects: target(object),
-            grantee: grantee.clone(),
-            grantable: *grantable,
-        };
+        // `CREATE BRANCH` has a line of its own, as `GRANT ALL` does not give it.
+        let (branching, others): (Vec<_>, Vec<_>) = (privileges.iter())
+            .filter_map(|name| privilege(name))
+            .partition(|privilege| *privilege == ObjectPrivilege::CreateBranch);
         // Without a known privilege, the statement would grant all.
-        if !grant.privileges.is_empty() {
+        for privileges in [others, branching].into_iter().filter(|list| !list.is_empty()) {
+            let grant = GrantObject {
+                revoke: false,
+                privileges,
+                objects: target(object),
+                grantee: grantee.clone(),
+                grantable: *grantable,
+            };
             statements.push((object.catalog.clone(), grant.to_string()));
-        }
-        if privileges.iter().any(|name| name == CREATE_BRANCH) {
-            let option = if *grantable { " WITH GRANT OPTION" } else { "" };
-            let text = format!("GRANT {CREATE_BRANCH} ON {} TO {grantee}{option}", grant.objects);
-            statements.push((object.catalog.clone(), text));
         }
     }
     statements

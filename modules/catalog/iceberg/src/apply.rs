@@ -348,9 +348,6 @@ impl<'a> Change<'a> {
                 let with_keys = keys.map(|keys| answer(Some(&keys)));
                 return Ok(Done { answer: answer(None), object: None, with_keys });
             }
-            Action::CommitAll(swaps) => {
-                return self.run(Action::Transaction { swaps, unchanged: Vec::new() }, false);
-            }
             Action::Transaction { swaps, unchanged } => {
                 // The transaction has requirements on these tables, although it does not change
                 // them.

@@ -1,8 +1,7 @@
 //! The catalog of Apache Iceberg: warehouses, namespaces, tables and views whose rows engines keep
 //! as files in an object store or a folder.
 //!
-//! This crate is internal: programs reach its items only through `catalog`, and any release may
-//! change the others. It may use `catalog-format` and `catalog-shared`, and nothing of StarRocks.
+//! This crate may use `catalog-format` and `catalog-shared`, and nothing of StarRocks.
 //!
 //! A table is a *metadata document*, a JSON file in the warehouse. Documents never change. A commit
 //! writes a new one, and then a [`Command`] replaces the pointer to the old one in the replicated
@@ -13,7 +12,6 @@
 //!
 //! | layer | work |
 //! |---|---|
-//! | `released` | the frozen types and the paths of earlier releases |
 //! | `front` | finds the operation of an HTTP request or a statement, and answers reads |
 //! | [`prepare`] | turns a write into new documents and a command, which it tries on a draft |
 //! | [`apply`](mod@apply) | runs the command on every frontend, and checks it again |
@@ -46,7 +44,6 @@ use catalog_shared as shared;
 pub mod apply;
 pub mod front;
 pub mod prepare;
-pub mod released;
 pub mod state;
 
 pub use self::apply::logged as apply;

@@ -56,33 +56,22 @@ codec!(struct Change { revoke, privileges, grantable, grantee, objects });
 /// # Errors
 /// Fails if a name does not exist, or if the caller may not grant the privileges.
 pub fn evaluate(scope: &Scope<'_>, statement: GrantObject) -> Result<Evaluation<Command>, Failure> {
-    evaluate_in(scope, None, statement, Privileges::default())
-}
-
-/// Evaluates a statement that has `CREATE BRANCH` besides the privileges that it lists.
-///
-/// # Errors
-/// As [`evaluate`].
-pub fn evaluate_branching(scope: &Scope<'_>, statement: GrantObject) -> Result<Batch, Failure> {
-    let Evaluation::Command(command) = evaluate_in(scope, None, statement, Privileges::BRANCHING)?
-    else {
-        unreachable!("only a grant on tables can be without effect");
-    };
-    Ok(Batch { commands: vec![command], warnings: Vec::new() })
+    evaluate_in(scope, None, statement)
 }
 
 /// Evaluates the parts of a statement with `READER`, `WRITER` or `IN CATALOG`.
 ///
 /// # Errors
 /// Fails if one part does.
-pub fn evaluate_all(scope: &Scope<'_>, parts: Vec<PlaceGrant>) -> Result<Batch, Failure> {
+pub fn evaluate_all(scope: &Scope<'_>, statement: &PlaceGrant) -> Result<Batch, Failure> {
+    let parts = statement.parts();
     if parts.len() > OBJECTS_MAX {
         let message = format!("the statement stands for more than {OBJECTS_MAX} grants: split it");
         return Err(refusal::invalid(message));
     }
     let mut batch = Batch::default();
-    for PlaceGrant { catalog, grant, .. } in parts {
-        match evaluate_in(scope, catalog.as_ref(), grant, Privileges::default())? {
+    for (catalog, grant) in parts {
+        match evaluate_in(scope, catalog.as_ref(), grant)? {
             Evaluation::Command(command) => batch.commands.push(command),
             _ => batch.warnings = vec![PUBLIC.to_owned()],
         }
@@ -94,7 +83,6 @@ fn evaluate_in(
     scope: &Scope<'_>,
     catalog: Option<&String>,
     statement: GrantObject,
-    further: Privileges,
 ) -> Result<Evaluation<Command>, Failure> {
     let GrantObject { revoke, privileges, mut objects, grantee, grantable } = statement;
     let access = scope.access();
@@ -116,18 +104,18 @@ fn evaluate_in(
     let materialized = Privileges::from(ObjectPrivilege::CreateMaterializedView);
     let is_external = !revoke && objects.iter().any(|(on, _)| on.catalog != INTERNAL);
     // The parser accepts only privileges that exist for this type.
-    let is_all = privileges.is_empty() && further.is_empty();
+    let is_all = privileges.is_empty();
     let mut privileges: Privileges = match is_all {
         // Who got `ALL` with the grant option before this privilege existed can still pass it on.
         true if is_external || may_grant(materialized).is_err() => {
             on.object_type.privileges().without(materialized)
         }
         true => on.object_type.privileges(),
-        false => further.with(privileges.into_iter().collect()),
+        false => privileges.into_iter().collect(),
     };
     // `GRANT ALL` need not give this privilege, because `ALTER` allows more.
     if is_all && revoke && on.object_type == ObjectType::Catalog {
-        privileges = privileges.with(Privileges::BRANCHING);
+        privileges = privileges.with(ObjectPrivilege::CreateBranch.into());
     }
     if is_external
         && (privileges.contains(materialized) || on.object_type == ObjectType::Materialized)
@@ -146,7 +134,7 @@ fn evaluate_in(
     may_grant(privileges)?;
     let grantee = find(scope.context, &grantee)?;
     let change = Change { revoke, privileges, grantable, grantee, objects };
-    Ok(Evaluation::Command(Command::Grant(change)))
+    Ok(Evaluation::Command(change.into()))
 }
 
 /// Returns the number of a user or role that can get privileges.

@@ -9,7 +9,7 @@ use catalog_iceberg::state::model::Warehouse;
 use quorate_guest::{Evaluation, Failure, Listing, RelationName, Reply, Value, errors};
 use quorate_sql::{
     CatalogStatement, CreateOf, DatabaseName, GrantTarget, ObjectName, ObjectPrivilege, Show,
-    ShowTables, catalog_statement, catalog_statement_in, place_grants, quote_ident, tokens,
+    ShowTables, catalog_statement, catalog_statement_in, quote_ident, tokens,
 };
 
 use super::Command;
@@ -64,7 +64,7 @@ pub fn warning(scope: &Scope<'_>, text: &str, commands: &[Command]) -> Option<St
         Command::Grant(change) => {
             change.objects.iter().any(|(on, _)| on.catalog == INTERNAL && on.object == ALL)
         }
-        Command::Iceberg(_) => false,
+        _ => false,
     })?;
     let hint = general(scope)?;
     let is_named = tokens(text).ok()?.iter().any(|it| it.value().eq_ignore_ascii_case(CATALOG));
@@ -112,11 +112,7 @@ fn for_failure(scope: &Scope<'_>, text: &str, code: u16) -> Option<String> {
     if !of_table && !of_database.contains(&code) {
         return None;
     }
-    let statement = match place_grants(text).ok()? {
-        Some(parts) => CatalogStatement::Grant(Box::new(parts.into_iter().next()?.grant)),
-        None => catalog_statement(text).ok()?,
-    };
-    let (None, database, table) = subject(statement)? else { return None };
+    let (None, database, table) = subject(catalog_statement(text).ok()?)? else { return None };
     let database = database.as_deref().or(scope.current().database)?;
     elsewhere(&access, database, table.as_deref().filter(|_| of_table)).or_else(|| {
         let name = quote_ident(&lakes(&access).find(|lake| lake.name == database)?.name);
@@ -163,6 +159,10 @@ fn subject(
             Show::Columns(columns) => table(columns.table),
             _ => return None,
         },
+        CatalogStatement::PlaceGrant(grant) => {
+            let (_, first) = grant.parts().into_iter().next()?;
+            subject(CatalogStatement::Grant(Box::new(first)))?
+        }
         CatalogStatement::Grant(grant) => match grant.objects {
             GrantTarget::AllTables { database: name, .. } => database(name?),
             GrantTarget::Databases(names) => database(names.into_iter().next()?),

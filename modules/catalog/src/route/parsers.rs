@@ -6,20 +6,17 @@ use catalog_iceberg::front::restore::large;
 use catalog_iceberg::front::rules::admission;
 use catalog_iceberg::front::sql::rollback;
 use catalog_iceberg::front::{branches, holds, merge, pairs, webhooks};
-use catalog_iceberg::state::holds::PinCommand;
-use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::refusals::Refused;
 use quorate_guest::contract::HostStatement;
-use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, Writing};
+use quorate_guest::{Evaluation, Failure, StatementKind, Then, Tokens, Writing};
 
-use super::any::{AnyCommand, Family};
-use super::command::{Command, converted};
-use super::{batch, times};
+use super::command::{Command, wrap};
+use super::{sql, times};
 use crate::shared::cached::Cached;
 use crate::shared::sql::Scope;
 
 /// `None` leaves a statement to the main grammar, which has other statements with these keywords.
-type Parsed = Result<Option<Evaluation<AnyCommand>>, Failure>;
+type Parsed = Result<Option<Evaluation<Command>>, Failure>;
 
 struct Parser {
     /// The beginnings of its statements. None is the beginning of one of another parser.
@@ -30,7 +27,7 @@ struct Parser {
 }
 
 /// The order is that of the description.
-const PARSERS: [Parser; 14] = [
+const PARSERS: [Parser; 13] = [
     Parser {
         keywords: &["EXPLAIN CREATE COMMIT RULE", "EXPLAIN ALTER COMMIT RULE"],
         forms: || admission::FORMS.map(StatementKind::reads).into(),
@@ -39,7 +36,7 @@ const PARSERS: [Parser; 14] = [
     Parser {
         keywords: &["HOLD", "RELEASE", "ALTER CATALOG"],
         forms: || holds::statements::forms().map(|form| StatementKind::writes(&form)).into(),
-        evaluate: |scope, text| of_family(holds::statements::evaluate(scope, text)?, pin_command),
+        evaluate: |scope, text| wrapped(holds::statements::evaluate(scope, text)?),
     },
     Parser { keywords: &["ALTER TABLE"], forms: Vec::new, evaluate: procedure },
     Parser {
@@ -56,9 +53,7 @@ const PARSERS: [Parser; 14] = [
             "SHOW BRANCHES",
         ],
         forms: || branches::statements::FORMS.map(StatementKind::writes).into(),
-        evaluate: |scope, text| {
-            of_family(branches::statements::evaluate(scope, text).transpose()?, Family::Branch)
-        },
+        evaluate: |scope, text| wrapped(branches::statements::evaluate(scope, text).transpose()?),
     },
     Parser {
         keywords: &[
@@ -71,10 +66,7 @@ const PARSERS: [Parser; 14] = [
             "FINISH WEBHOOK",
         ],
         forms: || webhooks::statements::forms().collect(),
-        evaluate: |scope, text| {
-            let evaluation = webhooks::statements::evaluate(scope, text).transpose()?;
-            of_family(evaluation, |command| Family::Webhook(Box::new(command)))
-        },
+        evaluate: |scope, text| wrapped(webhooks::statements::evaluate(scope, text).transpose()?),
     },
     Parser {
         keywords: &[pairs::KEYWORDS],
@@ -87,17 +79,17 @@ const PARSERS: [Parser; 14] = [
     Parser {
         keywords: &["READ TASK", "NOTE TASK"],
         forms: || parts::forms().into(),
-        evaluate: |scope, text| of_family(parts::evaluate(scope, text)?, pin_command),
+        evaluate: |scope, text| wrapped(parts::evaluate(scope, text)?),
     },
     Parser {
         keywords: &["OFFER ENGINE"],
         forms: || vec![StatementKind::writes("OFFER ENGINE ..")],
-        evaluate: |scope, text| of_family(engines::offer(scope, text)?, pin_command),
+        evaluate: |scope, text| wrapped(engines::offer(scope, text)?),
     },
     Parser {
         keywords: &["APPLY TASK"],
         forms: || vec![StatementKind::writes("APPLY TASK ..")],
-        evaluate: |scope, text| of_plain(engines::commit(scope, text)?),
+        evaluate: |scope, text| wrapped(engines::commit(scope, text)?),
     },
     Parser {
         keywords: &["RESTORE", "EXPLAIN RESTORE", "RESUME RESTORE", "CANCEL RESTORE"],
@@ -107,20 +99,13 @@ const PARSERS: [Parser; 14] = [
     Parser {
         keywords: &[HostStatement::MEND_TIMES.words()],
         forms: || vec![StatementKind::writes(&HostStatement::MEND_TIMES.with(".."))],
-        evaluate: |scope, text| of_family(times::evaluate(scope, text)?, Family::Mending),
-    },
-    Parser {
-        keywords: &["GRANT", "REVOKE"],
-        forms: Vec::new,
-        evaluate: |scope, text| of_family(batch::evaluate(scope, text)?, Family::Batch),
+        evaluate: |scope, text| wrapped(times::evaluate(scope, text)?),
     },
     Parser {
         keywords: &["COUNT REFUSAL BY"],
         forms: Vec::new,
         evaluate: |scope, text| {
-            of_family(Refused::parse(scope.context, text)?.map(Evaluation::Command), |refused| {
-                Family::Refused(Box::new(refused))
-            })
+            wrapped(Refused::parse(scope.context, text)?.map(Evaluation::Command))
         },
     },
 ];
@@ -128,7 +113,7 @@ const PARSERS: [Parser; 14] = [
 /// Returns the kinds of all statements, for the module's description.
 pub fn statements() -> Vec<StatementKind> {
     let own = PARSERS.iter().flat_map(|parser| (parser.forms)());
-    super::statements().into_iter().chain(own).collect()
+    sql::statements().into_iter().chain(own).collect()
 }
 
 /// Evaluates a statement that has a parser of its own.
@@ -138,44 +123,30 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Parsed {
     parser.map_or(Ok(None), |parser| (parser.evaluate)(scope, text))
 }
 
-fn of_family<C>(evaluation: Option<Evaluation<C>>, family: impl FnOnce(C) -> Family) -> Parsed {
-    Ok(evaluation.map(|it| converted(it, |command| AnyCommand::of(family(command)))))
-}
-
-fn of_plain(evaluation: Option<Evaluation<impl Into<Command>>>) -> Parsed {
-    Ok(evaluation.map(|it| converted(it, AnyCommand::plain)))
-}
-
-fn pin_command(pin_command: PinCommand) -> Family {
-    Family::PinCommand(Box::new(pin_command))
-}
-
-fn large_step(step: LargeStep) -> Family {
-    Family::Restore(Box::new(step))
+fn wrapped(evaluation: Option<Evaluation<impl Into<Command>>>) -> Parsed {
+    Ok(evaluation.map(wrap))
 }
 
 /// Evaluates the procedures of `ALTER TABLE .. EXECUTE` that are no tasks.
 fn procedure(scope: &Scope<'_>, text: &str) -> Parsed {
     match holds::statements::evaluate(scope, text)? {
-        None => of_plain(rollback::evaluate(scope, text)?),
-        evaluation => of_family(evaluation, pin_command),
+        None => wrapped(rollback::evaluate(scope, text)?),
+        evaluation => wrapped(evaluation),
     }
 }
 
 fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
     match merge::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
-        Some(merge::MergeEvaluation::Small(it)) => {
-            of_family(Some(*it), |merge| Family::Merge(Box::new(merge)))
-        }
-        Some(merge::MergeEvaluation::Large(it)) => of_family(Some(*it), large_step),
+        Some(merge::MergeEvaluation::Small(it)) => wrapped(Some(*it)),
+        Some(merge::MergeEvaluation::Large(it)) => wrapped(Some(*it)),
         None => Ok(None),
     }
 }
 
 fn restore(scope: &Scope<'_>, text: &str) -> Parsed {
     match large::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
-        Some(large::RestoreEvaluation::Small(it)) => of_plain(Some(*it)),
-        Some(large::RestoreEvaluation::Large(it)) => of_family(Some(*it), large_step),
+        Some(large::RestoreEvaluation::Small(it)) => wrapped(Some(*it)),
+        Some(large::RestoreEvaluation::Large(it)) => wrapped(Some(*it)),
         None => Ok(None),
     }
 }
@@ -183,7 +154,7 @@ fn restore(scope: &Scope<'_>, text: &str) -> Parsed {
 /// Answers with the trial of a statement that creates or changes the binding of a commit rule.
 fn try_rule(scope: &Scope<'_>, text: &str) -> Parsed {
     let Some(statement) = admission::explained(text) else { return Ok(None) };
-    let report = match super::evaluate(scope, Request::Text(statement))? {
+    let report = match sql::evaluate(scope, statement)? {
         Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) => {
             admission::check(scope, &command)?
         }

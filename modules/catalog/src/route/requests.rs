@@ -7,27 +7,24 @@ use catalog_iceberg::prepare::holds::observe;
 use catalog_iceberg::state::holds::{Observed, PinCommand};
 use quorate_guest::{Evaluation, Failure, Request, Then, Writing};
 
-use super::any::{AnyCommand, Family};
 use super::batch::Batch;
-use super::command::{Command, converted};
+use super::command::{Command, converted, wrap};
 use super::{comments, guesses, hints, parsers};
+use crate::shared::refusal;
 use crate::shared::sql::Scope;
 
 /// Evaluates any request.
 ///
 /// # Errors
 /// Fails if a statement is invalid or does not fit the state.
-pub fn evaluate(
-    scope: &Scope<'_>,
-    request: Request<'_>,
-) -> Result<Evaluation<AnyCommand>, Failure> {
+pub fn evaluate(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>, Failure> {
     routed(scope, request).map_err(|failure| match request {
         Request::Text(text) => guesses::corrected(scope, &comments::blanked(text), failure),
         Request::Http(_) | Request::Bytes(_) => failure,
     })
 }
 
-fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyCommand>, Failure> {
+fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>, Failure> {
     let blanked = match request {
         Request::Text(text) => comments::blanked(text),
         Request::Http(_) | Request::Bytes(_) => "".into(),
@@ -41,7 +38,7 @@ fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComma
         Request::Bytes(_) => None,
     };
     if let Some(evaluation) = on_branch {
-        return Ok(converted(evaluation, |command| AnyCommand::of(Family::Branch(command))));
+        return Ok(wrap(evaluation));
     }
     if let Request::Text(_) = request
         && let Some(evaluation) = parsers::evaluate(scope, &blanked)?
@@ -53,14 +50,22 @@ fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComma
 
 /// Evaluates a request of the main grammar or of the REST protocol. Its command gets the warnings,
 /// and the facts that `apply` cannot find out.
-fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyCommand>, Failure> {
-    let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
+fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>, Failure> {
+    let evaluation = match request {
+        Request::Text(text) => super::sql::evaluate(scope, text)?,
+        // Only clients of Iceberg send HTTP requests.
+        Request::Http(request) => {
+            wrap(http::evaluate(scope.context, scope.store, request, scope.documents))
+        }
+        Request::Bytes(_) => return Err(refusal::unsupported("requests in bytes")),
+    };
+
+    let mut seen = Observed::default();
     if let (Request::Text(text), Evaluation::Command(command)) = (request, &evaluation)
         && let warnings = hints::warnings(scope, text, std::slice::from_ref(command))
         && !warnings.is_empty()
     {
-        let warned = |command| Batch { commands: vec![command], warnings };
-        return Ok(converted(evaluation, |command| AnyCommand::of(Family::Batch(warned(command)))));
+        return Ok(with_warnings(evaluation, warnings));
     }
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
@@ -71,10 +76,7 @@ fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComman
             warnings.extend(sql::erasure::warnings(scope, &command.action));
         }
         if !warnings.is_empty() {
-            let warned = |command| {
-                AnyCommand::of(Family::Batch(Batch { commands: vec![command], warnings }))
-            };
-            return Ok(converted(evaluation, warned));
+            return Ok(with_warnings(evaluation, warnings));
         }
         let moved = iceberg::prepare::Scope::of(scope).observe_move(command)?;
         match moved.unwrap_or_else(|| observe(scope, request, &command.action)) {
@@ -84,11 +86,12 @@ fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComman
     }
     Ok(converted(evaluation, |command| match command {
         Command::Iceberg(command) if seen != Observed::default() => {
-            AnyCommand::of(Family::PinCommand(Box::new(PinCommand::Observed {
-                command: *command,
-                seen,
-            })))
+            PinCommand::Observed { command: *command, seen }.into()
         }
-        command => AnyCommand::plain(command),
+        command => command,
     }))
+}
+
+fn with_warnings(evaluation: Evaluation<Command>, warnings: Vec<String>) -> Evaluation<Command> {
+    converted(evaluation, |command| Batch { commands: vec![command], warnings }.into())
 }

@@ -1,13 +1,13 @@
 //! Parses a statement and passes it to the catalog that it names.
 
-use catalog_iceberg::front::sql::{Lake, catalogs};
+use catalog_iceberg::front::sql::catalogs;
 use catalog_iceberg::front::{maintenance, restore, rules};
 use quorate_guest::contract::HostStatement;
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
     DropDatabase, EmptyList, MomentStatement, ObjectName, ParseError, RestoreStatement, Show,
-    ShowFilter, ShowTables, TaskStatement, UnsetProperties, catalog_statement_in, unset_properties,
+    ShowFilter, ShowTables, TaskStatement, UnsetProperties, catalog_statement_in,
 };
 
 use super::choice::{Chosen, choose};
@@ -33,31 +33,32 @@ type Evaluated = Result<Evaluation<Command>, Failure>;
 /// Fails if the text is not a statement of the catalog, if a name does not exist, or if `apply`
 /// would refuse the command.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Evaluated {
-    if let Some(statement) = unset_properties(text).map_err(unparsed)? {
-        return unset(scope, &statement);
-    }
+    parse_and_pass_on(scope, text).map_err(|why| hints::explained(scope, text, why))
+}
+
+fn parse_and_pass_on(scope: &Scope<'_>, text: &str) -> Evaluated {
     let statement = catalog_statement_in(scope.current().catalog_name(), text).map_err(unparsed)?;
     // Definitions of Iceberg catalogs have their own rules, and never come as a plain command.
     let named = names::check(scope, &statement, text);
-    match pass_on(scope, statement)? {
+    match pass_on(scope, text, statement)? {
         Evaluation::Command(command) => named.and_then(|()| propose(scope, text, command)),
         evaluation => Ok(evaluation),
     }
 }
 
 /// Returns the refusal for a text that the parser does not accept.
-pub(super) fn unparsed(error: ParseError) -> Failure {
+fn unparsed(error: ParseError) -> Failure {
     Failure::new(error.errno(), error.sqlstate(), error.to_string())
 }
 
 /// Passes on `ALTER TABLE .. UNSET TBLPROPERTIES`.
-fn unset(scope: &Scope<'_>, statement: &UnsetProperties) -> Evaluated {
+fn unset(scope: &Scope<'_>, statement: UnsetProperties) -> Evaluated {
     let catalog = choose(scope, statement.table.catalog.as_deref())?;
-    let Some(name) = external_name(&catalog) else {
+    if external_name(&catalog).is_none() {
         let message = format!("UNSET is for Iceberg tables, and {CATALOG} has none");
         return Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message));
-    };
-    Lake::open(scope, name)?.unset_properties(statement).map(wrap)
+    }
+    catalog.write(CatalogStatement::UnsetProperties(statement))
 }
 
 /// Runs the command on a draft. Returns its error if it fails, a reply if it changes nothing, and
@@ -76,7 +77,7 @@ fn propose(scope: &Scope<'_>, text: &str, command: Command) -> Evaluated {
 }
 
 /// Answers a statement, or finds the name of the catalog that it changes and passes it on.
-fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
+fn pass_on(scope: &Scope<'_>, text: &str, statement: CatalogStatement) -> Evaluated {
     let catalog = match statement {
         CatalogStatement::Show(statement) => return show(scope, statement),
         CatalogStatement::Describe(describe) => {
@@ -87,6 +88,12 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
             return set_catalog(scope, &name).map(Evaluation::Reply);
         }
         CatalogStatement::Grant(grant) => return grants::evaluate(scope, *grant),
+        CatalogStatement::PlaceGrant(grant) => {
+            let mut batch = grants::evaluate_all(scope, &grant)?;
+            batch.warnings.extend(hints::warnings(scope, text, &batch.commands));
+            return Ok(Evaluation::Command(batch.into()));
+        }
+        CatalogStatement::UnsetProperties(statement) => return unset(scope, statement),
         CatalogStatement::CreateCatalog(create) => {
             let name = create.name.clone();
             return match catalogs::create(scope, create).map(wrap)? {

@@ -1,6 +1,6 @@
 //! Tests of the commands that the catalog declares to free space.
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use quorate_guest::space::SpaceEffect::{Removal, Revocation};
 use quorate_guest::testing::Harness;
 
@@ -8,7 +8,7 @@ use crate::client::Client;
 
 #[test]
 fn only_commands_that_take_something_away_may_run_on_a_full_disk() {
-    let mut client = Client { harness: Harness::<WholeCatalog>::new() };
+    let mut client = Client { harness: Harness::<Catalog>::new() };
     client.harness.accounts.add_user(100, "jack");
     for (statement, effect) in [
         ("CREATE DATABASE d", None),

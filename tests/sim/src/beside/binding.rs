@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use catalog::iceberg::command::{Action, Swap, Target};
-use catalog::iceberg::rules::bindings::Edit;
+use catalog_iceberg::state::command::{Action, Swap, Target};
+use catalog_iceberg::state::rules::bindings::Edit;
 use quorate::types::{HostCommand, ModuleCommand, Outcome};
 use quorate_wire::{Codec, errors};
 
@@ -47,8 +47,8 @@ impl Binding {
         command: &[u8],
         came: Option<&Outcome>,
     ) -> Result<Option<&'static str>, String> {
-        let command = catalog::AnyCommand::unpack(command).map(catalog::AnyCommand::into_plain);
-        let Ok(Some(catalog::Command::Iceberg(command))) = command else {
+        let command = catalog::Command::unpack(command).map(catalog::Command::into_iceberg);
+        let Ok(Some(command)) = command else {
             return Ok(None);
         };
         let allows = self.allows(&command.action);

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalog::iceberg::restore::model::{Reach, Step};
+use catalog_iceberg::state::restore::model::{Reach, Step};
 use quorate::documents::Location;
 use quorate::types::Lsn;
 

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use catalog::iceberg::metadata::Summary;
+use catalog_format::metadata::Summary;
 use quorate::documents::Location;
 use quorate_avro::Budget;
 use quorate_avro::lists::{self, Entry};

@@ -61,7 +61,7 @@ impl Change<'_> {
             Action::SetProperties { namespace, .. } => self.on_namespace(Alter, *namespace),
             Action::DropNamespace { namespace } => self.on_namespace(Drop, *namespace),
             Action::Commit(swap) | Action::Stage { swap, .. } => self.on_swap(swap),
-            Action::CommitAll(swaps) | Action::Transaction { swaps, .. } => {
+            Action::Transaction { swaps, .. } => {
                 swaps.iter().try_for_each(|swap| self.on_swap(swap))
             }
             Action::Rename { object, namespace, .. } => match OBJECTS.get(self.store, &object.id) {

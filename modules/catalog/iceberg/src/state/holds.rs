@@ -136,21 +136,7 @@ pub struct Observed {
     /// commit rules.
     pub(crate) inspected: Option<Inspected>,
 }
-versioned!(struct Observed { 2 = { empty, writers, asked, inspected }, was 1 = FirstObserved });
-
-/// The facts as release 0.3.0 has logged them.
-struct FirstObserved {
-    empty: Vec<String>,
-    writers: Vec<(i64, String)>,
-    asked: Option<Ways>,
-}
-codec!(struct FirstObserved { empty, writers, asked });
-
-impl From<FirstObserved> for Observed {
-    fn from(FirstObserved { empty, writers, asked }: FirstObserved) -> Self {
-        Self { empty, writers, asked, inspected: None }
-    }
-}
+versioned!(struct Observed { 2 = { empty, writers, asked, inspected } });
 
 /// Passes the holds of a dropped table on to the table `id`, under which a client registers the
 /// dropped table again.

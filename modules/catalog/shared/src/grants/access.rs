@@ -2,7 +2,7 @@
 
 use quorate_guest::roles::{DB_ADMIN, PUBLIC, ROOT_ROLE};
 use quorate_guest::{Context, Failure, Key, ReadStore, errors};
-use quorate_sql::{CREATE_BRANCH, ObjectPrivilege, SystemPrivilege};
+use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::{ALL, Grant, INTERNAL, ObjectType, Privileges, Securable, advice};
 use crate::keys::{GRANTS, GRANTS_OF};
@@ -90,7 +90,7 @@ impl<'a> Access<'a> {
     pub fn may_branch(&self, catalog: u64) -> bool {
         let on = Securable::catalog(catalog);
         self.may(ObjectPrivilege::Alter, on)
-            || self.has(on, |granted| granted.privileges.contains(Privileges::BRANCHING))
+            || self.has(on, |granted| granted.privileges.has(ObjectPrivilege::CreateBranch))
     }
 
     /// Checks [`may_branch`](Self::may_branch). `name` is that of the catalog.
@@ -102,8 +102,9 @@ impl<'a> Access<'a> {
             return Ok(());
         }
         let on = Securable::catalog(catalog);
-        let denied = self.denied(&format!("{CREATE_BRANCH}, ALTER"), &on.called(name));
-        Err(self.advised(denied, advice::on_object(self, Some(CREATE_BRANCH), on, name)))
+        let keyword = ObjectPrivilege::CreateBranch.keyword();
+        let denied = self.denied(&format!("{keyword}, ALTER"), &on.called(name));
+        Err(self.advised(denied, advice::on_object(self, Some(keyword), on, name)))
     }
 
     /// Returns whether the caller sees an object: it has any privilege on it or, for a catalog or
@@ -159,7 +160,7 @@ impl<'a> Access<'a> {
     /// Fails if it has neither `GRANT` on the system nor all the privileges with the grant option.
     pub fn check_grant(&self, privileges: Privileges, on: Securable) -> Result<(), Denied> {
         let suffices = |Grant { grantable, .. }| match grantable.has(ObjectPrivilege::Alter) {
-            true => grantable.with(Privileges::BRANCHING).contains(privileges),
+            true => grantable.with(ObjectPrivilege::CreateBranch.into()).contains(privileges),
             false => grantable.contains(privileges),
         };
         match self.may_system(SystemPrivilege::Grant) || self.has(on, suffices) {

@@ -1,14 +1,18 @@
 //! Sets of privileges.
 
 use quorate_guest::codec;
-use quorate_sql::{CREATE_BRANCH, ObjectPrivilege};
+use quorate_sql::ObjectPrivilege;
 
 /// The privileges on a database that also reach its tables, each with the bit of its mark.
 const MARKS: [(ObjectPrivilege, u32); 2] =
     [(ObjectPrivilege::Alter, 1 << 30), (ObjectPrivilege::Drop, 1 << 31)];
 
+/// The bit with which `CREATE BRANCH` is stored.
+const CREATE_BRANCH_BIT: u32 = 1 << 28;
+
 /// A set of privileges. Bit `n` stands for the privilege at position `n` of
-/// [`ObjectPrivilege::ALL`], so that list may only be extended at its end.
+/// [`ObjectPrivilege::ALL`], so that list may only be extended at its end. Only `CREATE BRANCH` has
+/// another bit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Privileges(u32);
 codec!(struct Privileges(bits));
@@ -17,14 +21,6 @@ impl Privileges {
     /// A mark that is never stored. With the mark, a store says that these are all privileges of
     /// the caller on an object, whatever roles and sets have.
     pub const FINAL: Self = Self(1 << 29);
-    /// The privilege `CREATE BRANCH` on a catalog. The released [`ObjectPrivilege`] cannot grow.
-    pub const BRANCHING: Self = Self(1 << 28);
-
-    /// Returns each privilege as a set of its own, with its name in `GRANT`.
-    pub fn named(self) -> impl Iterator<Item = (&'static str, Self)> {
-        let branching = self.contains(Self::BRANCHING).then_some((CREATE_BRANCH, Self::BRANCHING));
-        self.iter().map(|one| (one.keyword(), one.into())).chain(branching)
-    }
 
     /// Returns whether the set has no privileges.
     pub fn is_empty(self) -> bool {
@@ -65,7 +61,10 @@ impl Privileges {
 
 impl From<ObjectPrivilege> for Privileges {
     fn from(privilege: ObjectPrivilege) -> Self {
-        Self(1 << privilege as u32)
+        match privilege {
+            ObjectPrivilege::CreateBranch => Self(CREATE_BRANCH_BIT),
+            _ => Self(1 << privilege as u32),
+        }
     }
 }
 

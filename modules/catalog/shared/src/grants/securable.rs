@@ -180,7 +180,7 @@ impl ObjectType {
     /// Returns these privileges, and those that `GRANT ALL` does not list.
     pub(crate) fn storable(self) -> Privileges {
         match self {
-            Self::Catalog => self.privileges().with(Privileges::BRANCHING),
+            Self::Catalog => self.privileges().with(ObjectPrivilege::CreateBranch.into()),
             _ => self.privileges(),
         }
     }

@@ -16,7 +16,7 @@ fn a_command_of_the_internal_catalog_is_logged_as_it_is() {
 
 #[test]
 fn the_internal_catalog_leaves_the_other_tags_free() {
-    for tag in [ICEBERG, GRANT] {
+    for &tag in TAGS {
         assert_eq!(starrocks::Command::unpack(&[tag]), Err(DecodeError::Unknown(tag)));
     }
 }
@@ -30,7 +30,7 @@ fn a_command_of_the_iceberg_catalog_is_logged_after_its_tag() {
 #[test]
 fn a_step_that_mends_times_is_logged_in_these_bytes() {
     let bytes = b"\xbe\x00\x01\x01\x01\x02\x00\x00";
-    let step = crate::route::any::AnyCommand::unpack(bytes).unwrap();
+    let step = Command::unpack(bytes).unwrap();
     assert!(format!("{step:?}").contains("Rows { low: [1], high: [2]"), "{step:?}");
     assert_golden(&step, bytes);
 }
@@ -44,5 +44,5 @@ fn a_change_of_privileges_is_logged_in_these_bytes() {
         grantee: 100,
         objects: vec![(Securable::database(INTERNAL, 5), "d".into())],
     };
-    assert_golden(&Command::Grant(change), b"\x0d\x00\x80\x04\x01\x64\x01\x01\x05\x00\x01\x01d");
+    assert_golden(&Command::from(change), b"\x0d\x00\x80\x04\x01\x64\x01\x01\x05\x00\x01\x01d");
 }

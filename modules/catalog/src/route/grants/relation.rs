@@ -129,15 +129,15 @@ fn range(grantee: u64) -> Vec<u8> {
 fn add(access: &Access<'_>, on: Securable, grantee: u64, rows: &mut Vec<Row>) {
     let Some(grant) = GRANTS.get(access.store, &(on, grantee)) else { return };
     let Some(names) = names::of(access.store, on) else { return };
-    rows.extend(grant.privileges.named().map(|(keyword, privilege)| {
-        let is_grantable = if grant.grantable.contains(privilege) { "YES" } else { "NO" };
+    rows.extend(grant.privileges.iter().map(|privilege| {
+        let is_grantable = if grant.grantable.has(privilege) { "YES" } else { "NO" };
         vec![
             Value::Int(grantee.cast_signed()),
             names.catalog.clone().into(),
             names.database.clone().into(),
             names.object.clone().into(),
             on.object_type.keyword().into(),
-            keyword.into(),
+            privilege.keyword().into(),
             is_grantable.into(),
         ]
     }));

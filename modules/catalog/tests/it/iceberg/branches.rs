@@ -1,6 +1,6 @@
 //! Branches of a whole catalog.
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use quorate_guest::testing::EvaluationStore;
 use quorate_guest::{Body, Context, Machine, Request};
 use serde_json::Value;
@@ -116,7 +116,7 @@ fn writers_on_a_branch_do_not_take_the_turn_of_the_lake() {
     let [lake, branch] = [ORDERS, &on_dev(ORDERS)].map(|path| {
         let store = EvaluationStore::new(&harness.store);
         let commit = Request::Http(&request("POST", path, &append(None, 1), &[]));
-        WholeCatalog::evaluate(&harness.session, &context, &store, commit, &[]).unwrap();
+        Catalog::evaluate(&harness.session, &context, &store, commit, &[]).unwrap();
         store.asked().turn.unwrap()
     });
     assert_ne!(lake, branch);

@@ -1,9 +1,8 @@
 //! A client of Iceberg's REST protocol, with its own catalog.
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use catalog_format::metadata::plain;
 use catalog_iceberg::front::http::failure;
-use catalog_iceberg::released::twin::twin;
 use catalog_iceberg::state::command::{Action, Client as Sender, Command};
 use quorate_guest::testing::Harness;
 use quorate_guest::{
@@ -12,7 +11,7 @@ use quorate_guest::{
 use serde_json::{Value, json};
 
 /// A command as the module logs it.
-pub type Logged = <WholeCatalog as Machine>::Command;
+pub type Logged = <Catalog as Machine>::Command;
 
 /// The folder of the warehouse.
 pub const LAKE: &str = "s3://bucket/lake";
@@ -32,7 +31,7 @@ pub const TRANSACTION: &str = "/v1/lake/transactions/commit";
 
 /// A client with the warehouse `lake`.
 pub struct Client {
-    pub harness: Harness<WholeCatalog>,
+    pub harness: Harness<Catalog>,
 }
 
 /// An answer with its body as JSON; null if it has none.
@@ -263,13 +262,12 @@ pub fn logged(action: Action) -> Logged {
 
 /// Returns a command of the Iceberg catalog as the module logs it.
 pub fn logged_command(command: &Command) -> Logged {
-    twin::<catalog::iceberg::command::Command>(command).unwrap().into()
+    command.clone().into()
 }
 
 /// Returns the command of the Iceberg catalog that a logged command runs.
 pub fn lake_command(logged: Logged) -> Command {
-    let Some(catalog::Command::Iceberg(command)) = logged.into_plain() else { panic!() };
-    twin(&*command).unwrap()
+    logged.into_iceberg().unwrap()
 }
 
 /// Returns a request for a table with two columns.

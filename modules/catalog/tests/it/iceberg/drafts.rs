@@ -1,6 +1,6 @@
 //! Commands on a draft.
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use catalog_iceberg::apply;
 use catalog_shared::draft::Draft;
 use catalog_shared::keys::tag;
@@ -22,7 +22,7 @@ fn a_rehearsed_commit_has_the_answer_and_events_of_the_real_one_without_its_upke
     let command = super::client::lake_command(command);
 
     let (caller, time_us) = (client.harness.caller.clone(), client.harness.time_us);
-    let schema = WholeCatalog::describe().schema;
+    let schema = Catalog::describe().schema;
     let context = Context { caller, time_us, schema, ..Context::default() };
     let [mut real, mut rehearsed] = [(); 2].map(|()| Draft::new(&client.harness.store));
     let reply = apply::run(&context, &mut real, (command).clone()).unwrap();

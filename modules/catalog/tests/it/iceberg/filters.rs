@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use catalog_format::names::encode_levels;
 use catalog_shared::keys::tag;
 use catalog_shared::sql::page::Row;
@@ -98,7 +98,7 @@ fn lake() -> Client {
 
 /// Returns the relations with names, those of information_schema also for lake, moment and branch.
 fn relations(client: &Client) -> Vec<Relation> {
-    let mut all = WholeCatalog::describe().relations;
+    let mut all = Catalog::describe().relations;
     for mut relation in all.clone() {
         if ["schemata", "tables", "columns", "views"].contains(&&*relation.name.name) {
             for catalog in ["lake", "lake@early", "lake@dev"] {
@@ -141,7 +141,7 @@ fn select(client: &Client, relation: &Relation, all: &[Constraint]) -> (Vec<Row>
     let (counting, mut rows, mut cursor) = (Counting::new(&harness.store), Vec::new(), None);
     let store = EvaluationStore::new(&counting);
     loop {
-        let page = WholeCatalog::scan(&context, &store, &relation.name, &given, cursor.as_deref());
+        let page = Catalog::scan(&context, &store, &relation.name, &given, cursor.as_deref());
         let page = page.unwrap();
         rows.extend(page.rows.into_iter().filter(|row| fits(row, all)));
         cursor = page.next;
@@ -314,6 +314,6 @@ fn the_migration_indexes_the_open_orders() {
     client.run_as_root(&["ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()"]);
     let mut store = client.harness.store.clone();
     assert_eq!(store.delete_range(&[tag::TASK_ORDERS], &[tag::TASK_ORDERS + 1]), 1);
-    assert_eq!(WholeCatalog::migrate(&mut store, 5, None), Ok(None));
+    assert_eq!(Catalog::migrate(&mut store, 5, None), Ok(None));
     assert!(store.pairs().eq(client.harness.store.pairs()));
 }

@@ -3,7 +3,7 @@
 mod bindings;
 
 use catalog::Catalog;
-use catalog::iceberg::keys::WAREHOUSES;
+use catalog_iceberg::state::keys::WAREHOUSES;
 use quorate_guest::Machine;
 use quorate_guest::roles::{ROOT_ROLE, ROOT_USER};
 use serde_json::{Value, json};

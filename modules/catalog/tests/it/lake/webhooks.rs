@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{append, shop};
 
-type Client = crate::client::Client<catalog::WholeCatalog>;
+type Client = crate::client::Client<catalog::Catalog>;
 
 const ANN: u64 = 100;
 const NONE: [&str; 0] = [];

@@ -120,7 +120,6 @@ impl Gate<'_> {
             | Action::DropNamespace { namespace }
             | Action::ForceDropNamespace { namespace } => self.is_below(*namespace, &[]),
             Action::Commit(swap) | Action::Stage { swap, .. } => self.stops_swap(swap),
-            Action::CommitAll(swaps) => swaps.iter().any(|swap| self.stops_swap(swap)),
             Action::Transaction { swaps, unchanged } => {
                 swaps.iter().any(|swap| self.stops_swap(swap))
                     || unchanged.iter().any(|(id, _)| self.covers_object(*id))

@@ -8,7 +8,7 @@
 //! A `Lake` is an Iceberg catalog as SQL sees it, and `Branched` is the store of a branch.
 
 use quorate_guest::{Evaluation, Failure};
-use quorate_sql::{CatalogStatement, ObjectName, Show, catalog_statement_in, unset_properties};
+use quorate_sql::{CatalogStatement, ObjectName, Show, catalog_statement_in};
 
 use super::{Lake, rollback};
 use crate::front::branches::confined;
@@ -37,9 +37,6 @@ pub fn evaluate(
     if let Some((table, id)) = rollback::parse(blanked)? {
         return change(scope, table.catalog.as_deref(), |lake| lake.roll_back(&table, id));
     }
-    if let Ok(Some(unset)) = unset_properties(text) {
-        return change(scope, unset.table.catalog.as_deref(), |lake| lake.unset_properties(&unset));
-    }
 
     // The ordinary route reports a syntax error.
     let Ok(statement) = catalog_statement_in(current, text) else { return Ok(None) };
@@ -50,6 +47,7 @@ pub fn evaluate(
         CatalogStatement::CreateIcebergTable(create) => &create.table.name.catalog,
         CatalogStatement::CreateTableLike(like) => &like.name.catalog,
         CatalogStatement::AlterTable(alter) => &alter.name.catalog,
+        CatalogStatement::UnsetProperties(unset) => &unset.table.catalog,
         CatalogStatement::TruncateTable(truncate) => &truncate.name.catalog,
         CatalogStatement::DropTable(drop) => &drop.name.catalog,
         CatalogStatement::RecoverTable(name) => &name.catalog,

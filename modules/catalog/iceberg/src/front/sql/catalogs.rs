@@ -115,8 +115,7 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
 }
 
 /// Fails if a new warehouse may overlap with one whose URL names the same bucket in another way.
-/// This check cannot be in `apply`, which compares only texts: a stricter `apply` would refuse log
-/// entries that earlier releases have accepted.
+/// `apply` compares only the texts.
 fn check_other_spellings(scope: &Scope<'_>, location: &str) -> Result<(), Failure> {
     for (_, other) in keys::WAREHOUSES.iter(scope.store) {
         let both = StoreUrl::parse(location).zip(StoreUrl::parse(&other.location));
@@ -266,8 +265,7 @@ impl Lake<'_> {
     }
 
     /// Checks that the caller may create catalogs, if it changes a property that tells clients
-    /// where to send their storage keys, such as `aws.s3.endpoint`. This check cannot be in
-    /// `apply`, which must still accept the log entries that earlier releases have accepted.
+    /// where to send their storage keys, such as `aws.s3.endpoint`.
     fn check_client_settings(&self, set: &Properties) -> Result<(), Failure> {
         let access = self.scope.access();
         let changed = set.iter().find(|&(key, new)| {

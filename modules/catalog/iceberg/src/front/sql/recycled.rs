@@ -64,7 +64,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 }
 
 /// Evaluates `SHOW CATALOG RECYCLE BIN`, which logs no command of any type `C`.
-#[deprecated(note = "use `WholeCatalog::evaluate`")]
+#[deprecated(note = "use `Catalog::evaluate`")]
 pub fn evaluate<C>(filter: Option<ShowFilter>) -> Result<Evaluation<C>, Failure> {
     crate::shared::sql::recycled::listing(filter).map(Evaluation::Listing)
 }

@@ -48,6 +48,10 @@ impl Lake<'_> {
             CatalogStatement::AlterDatabase(alter) => self.alter_database(alter),
             CatalogStatement::CreateIcebergTable(table) => self.create_table(&table),
             CatalogStatement::AlterTable(alter) => self.alter_table(&alter, None),
+            CatalogStatement::UnsetProperties(unset) => {
+                let alter = AlterTable { name: unset.table.clone(), actions: Vec::new() };
+                self.alter_table(&alter, Some(&unset))
+            }
             CatalogStatement::DropTable(drop) => {
                 self.drop_object(Kind::Table, &drop.name, drop.if_exists, drop.force)
             }
@@ -144,18 +148,6 @@ impl Lake<'_> {
             swap.summary.effects.get_or_insert_default().warnings.extend(warnings);
         }
         Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
-    }
-
-    /// Evaluates `ALTER TABLE .. UNSET TBLPROPERTIES`.
-    pub fn unset_properties(
-        &self,
-        unset: &UnsetProperties,
-    ) -> Result<Evaluation<Command>, Failure> {
-        self.check_seen()?;
-        self.alter_table(
-            &AlterTable { name: unset.table.clone(), actions: Vec::new() },
-            Some(unset),
-        )
     }
 
     /// Evaluates `ALTER TABLE`. With `unset`, it removes those properties, and `alter` has no

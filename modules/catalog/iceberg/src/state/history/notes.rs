@@ -121,7 +121,7 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
     let mut counts = counts.clone();
     for (snapshot, later_count) in summary.added.iter().zip((0..summary.added.len()).rev()) {
         let id = snapshot.id;
-        // The commands of release 0.2.3 and earlier have no facts.
+        // A restore of release 0.2.3 or earlier may have stored a draft without facts.
         let is_described = summary.has_facts() && later_count < DESCRIBED_MAX;
         let parent = if is_described { compacted(snapshot) } else { None };
         let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));

@@ -96,8 +96,6 @@ pub enum Action {
     },
     /// Creates, changes or replaces one table or view. The answer is its metadata.
     Commit(Box<Swap>),
-    /// A [`Transaction`](Self::Transaction) without unchanged tables, as older logs contain it.
-    CommitAll(Vec<Swap>),
     /// Creates or changes several tables: all or none.
     Transaction {
         /// The tables that change.
@@ -229,6 +227,7 @@ pub enum Action {
         refusal: Refusal,
     },
 }
+// Never change or reuse a tag. An earlier catalog has used 6.
 codec!(enum Action {
     0 = CreateWarehouse { name, location, properties },
     1 = DropWarehouse { warehouse },
@@ -236,7 +235,6 @@ codec!(enum Action {
     3 = SetProperties { namespace, set, remove },
     4 = DropNamespace { namespace },
     5 = Commit(swap),
-    6 = CommitAll(swaps),
     7 = Rename { object, namespace, name },
     8 = Drop { object, purge },
     9 = Recover { id, warehouse, from, to },

@@ -1,6 +1,6 @@
 //! Tests of the holds of backups, take-overs, streaming writers and shared folders.
 
-use catalog::AnyCommand;
+use catalog::Command;
 use catalog_iceberg::state::holds::PinCommand;
 use catalog_iceberg::state::holds::ledger::LEDGERS;
 use catalog_iceberg::state::holds::sharing::{FOLDER_SHARINGS, Sharing};
@@ -401,6 +401,6 @@ fn the_commands_keep_their_bytes() {
     ] {
         assert_eq!(care.pack(), bytes);
         let logged = [&[128], &bytes[..]].concat();
-        assert_eq!(AnyCommand::unpack(&logged).unwrap().pack(), logged);
+        assert_eq!(Command::unpack(&logged).unwrap().pack(), logged);
     }
 }

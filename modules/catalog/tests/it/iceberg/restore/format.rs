@@ -1,6 +1,6 @@
 //! The bytes of the command, the rows and the jobs. They must never change.
 
-use catalog::AnyCommand;
+use catalog::Command;
 use catalog_format::metadata::Summary;
 use catalog_format::refusal::{Reason, Refusal};
 use catalog_iceberg::state::command::{Action, Named, Swap, Target};
@@ -117,7 +117,7 @@ fn a_large_restore_is_logged_and_stored_in_these_bytes() {
     ] {
         let logged = [&b"\x8c\x0b"[..], &bytes.concat()].concat();
         assert_golden(&LargeStep { number: 11, stage }, &logged[1..]);
-        assert_eq!(AnyCommand::unpack(&logged).unwrap().pack(), logged);
+        assert_eq!(Command::unpack(&logged).unwrap().pack(), logged);
     }
     let (on, before) = (Securable::catalog(5), Some(("p".into(), Some("t".into()))));
     let bytes =

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use catalog_format::random::Random;
 use catalog_iceberg::state::keys::CHANGES;
 use catalog_iceberg::state::publication::layer::{self, LAYERS};
@@ -352,7 +352,7 @@ fn the_removal_of_a_layer_passes_no_key_twice() {
     (0..5000).for_each(|at| LAYERS.put(store, &key(at), &None));
     for round in 0..3 {
         let job = store.jobs().find(|job| job.key[0] == tag::PUBLICATIONS).unwrap().clone();
-        WholeCatalog::run_job(&context, store, &job.key, &job.payload).unwrap();
+        Catalog::run_job(&context, store, &job.key, &job.payload).unwrap();
         LAYERS.put(store, &key(round), &None);
     }
     assert_eq!(Vec::from_iter(LAYERS.iter(store).map(|row| row.0)), [0, 1, 2].map(key));

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use catalog_iceberg::state::keys;
 use catalog_iceberg::state::moments::prune;
 use catalog_iceberg::state::restore::CHANGED_MAX;
@@ -149,7 +149,7 @@ fn without_a_retention_a_restore_shares_its_entry_with_other_writers() {
     let lake = keys::warehouse_id(&client.harness.store, "lake").unwrap();
     prune::run_job(&mut client.harness.store, Stamp::of(&context), lake);
     let Then::Command(command) = writing.then else { panic!("no command") };
-    WholeCatalog::apply(&context, &mut client.harness.store, command).unwrap();
+    Catalog::apply(&context, &mut client.harness.store, command).unwrap();
     assert_eq!(client.table("shop.orders")["current-snapshot-id"], 10);
     assert_eq!(client.content(&format!("lake@before_restore_{lsn}")), before);
     client.check();
@@ -232,7 +232,7 @@ impl Client {
     pub(super) fn fuel_of(&self, command: Logged) -> u64 {
         let mut store = Metered(self.harness.store.clone(), Cell::new(0));
         let context = Context { lsn: self.harness.lsn + 1, ..self.context() };
-        WholeCatalog::apply(&context, &mut store, command).unwrap();
+        Catalog::apply(&context, &mut store, command).unwrap();
         store.1.get() as u64
     }
 }
@@ -255,10 +255,10 @@ fn the_largest_small_restore_and_each_step_of_a_larger_one_fit_into_a_command() 
     };
     let mut store = Metered(client.harness.store.clone(), Cell::new(0));
     let context = Context { lsn: client.harness.lsn + 1, ..client.context() };
-    let reply = WholeCatalog::apply(&context, &mut store, command).unwrap();
+    let reply = Catalog::apply(&context, &mut store, command).unwrap();
     assert_eq!(texts(&reply)[0][0], CHANGED_MAX.to_string());
     // The rest is left for the instructions of the module.
-    assert!(store.1.get() as u64 <= WholeCatalog::describe().limits.fuel / 3, "{}", store.1.get());
+    assert!(store.1.get() as u64 <= Catalog::describe().limits.fuel / 3, "{}", store.1.get());
 
     client.create("young");
     let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
@@ -273,12 +273,8 @@ fn the_largest_small_restore_and_each_step_of_a_larger_one_fit_into_a_command() 
         };
         let mut store = Metered(client.harness.store.clone(), Cell::new(0));
         client.harness.apply(&command).unwrap();
-        WholeCatalog::apply(&client.context(), &mut store, command).unwrap();
-        assert!(
-            store.1.get() as u64 <= WholeCatalog::describe().limits.fuel / 8,
-            "{}",
-            store.1.get()
-        );
+        Catalog::apply(&client.context(), &mut store, command).unwrap();
+        assert!(store.1.get() as u64 <= Catalog::describe().limits.fuel / 8, "{}", store.1.get());
     };
     assert_eq!(texts(&reply)[0][0], (CHANGED_MAX + 1).to_string());
 }

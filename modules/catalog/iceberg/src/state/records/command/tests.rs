@@ -40,7 +40,6 @@ fn commands_are_logged_in_these_bytes() {
             b"\x03\x06\x01\x01a\x01b\x01\x01c",
         ),
         (Action::DropNamespace { namespace: 6 }, b"\x04\x06"),
-        (Action::CommitAll(Vec::new()), b"\x06\x00"),
         (
             Action::Rename { object: named(), namespace: 8, name: text("u") },
             b"\x07\x07\x06\x01t\x08\x01u",

@@ -1,6 +1,6 @@
 //! The bytes of the commands and rows. They must never change.
 
-use catalog::AnyCommand;
+use catalog::Command;
 use catalog_format::metadata::Summary;
 use catalog_iceberg::state::command::{Swap, Target};
 use catalog_iceberg::state::merge::{Merge, MergedDocument, Review, SmallMerge};
@@ -24,7 +24,7 @@ fn a_merge_is_logged_and_stored_in_these_bytes() {
         SmallMerge { merge, plan: [9; 16], edits: vec![], changed: 5, warnings, generation: 7 };
     let logged = [b"\x8d\x01", row, &[9; 16], b"\x00\x05\x01\x01w\x06\x07"].concat();
     assert_golden(&whole, &logged[1..]);
-    assert_eq!(AnyCommand::unpack(&logged).unwrap().pack(), logged);
+    assert_eq!(Command::unpack(&logged).unwrap().pack(), logged);
 
     let swap = Swap {
         target: Target::Existing { id: 1, version: 2 },

@@ -1,6 +1,6 @@
 //! Merges that are publications. A small step size makes few tables take that way.
 
-use catalog::WholeCatalog;
+use catalog::Catalog;
 use catalog_format::random::Random;
 use catalog_shared::keys::tag;
 use quorate_guest::{Evaluation, Machine, Request, Then, Writing, store};
@@ -266,7 +266,7 @@ fn each_command_of_a_merge_leaves_most_of_its_fuel_to_the_module() {
             | Evaluation::Write(Writing { then: Then::Command(command), .. }) = evaluation
             {
                 let fuel = client.fuel_of(command.clone());
-                assert!(fuel <= WholeCatalog::describe().limits.fuel / 6, "{fuel}");
+                assert!(fuel <= Catalog::describe().limits.fuel / 6, "{fuel}");
                 client.harness.apply(&command).unwrap();
             }
         }

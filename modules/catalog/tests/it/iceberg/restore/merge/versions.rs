@@ -124,7 +124,7 @@ fn each_listed_statement_reads_each_kind_of_comment_and_blank() {
         // The reason follows the place of a syntax error.
         evaluated.map(drop).map_err(|why| (why.code, why.message.contains("expected")))
     };
-    let listed = <catalog::WholeCatalog as quorate_guest::Machine>::describe().statements;
+    let listed = <catalog::Catalog as quorate_guest::Machine>::describe().statements;
     let whole = [MERGE, EXPLAIN, DROP, REPLACE, "SHOW BRANCHES FROM lake", "SHOW WEBHOOKS"];
     for statement in listed.iter().map(|kind| kind.syntax.as_str()).chain(whole) {
         for gap in ["--nightly\n", "------\n", "# a\n", "/* a */", "/*!*/", "\u{a0}", "\u{b}"] {
