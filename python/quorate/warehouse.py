@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import ExitStack
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from quorate import _alias, quoting
+from quorate import quoting
 from quorate.clients import Clients
+from quorate.errors import QuorateError
 from quorate.frontend import ALL_ROWS, Frontend
 from quorate.results import Rows
 
 if TYPE_CHECKING:
     from duckdb import DuckDBPyConnection
     from pyiceberg.catalog import Catalog
+
+# The error for a catalog or database that does not exist.
+_UNKNOWN_DATABASE = 1049
+# `\G` or `\g`, with which a MySQL client can end a statement. No quote follows it in the text, so
+# it is not inside a string.
+_CLIENT_MARK = re.compile(r"""\\[Gg][\s;]*(?:(?:--|#)[^'"`\n]*\s*)?\Z""")
 
 
 class Warehouse:
@@ -49,10 +57,35 @@ class Warehouse:
 
         On a branch or at a point in time, the catalog's name means that state, as in `duckdb`.
         """
-        statement = _alias.without_client_mark(statement)
-        if self.warehouse != self._clients.name:
-            statement = _alias.redirected(statement, self._clients.name, self.warehouse)
+        statement, name = _CLIENT_MARK.sub("", statement), self._clients.name
+        if self.warehouse == name:
+            return self._frontend.run(name, statement)
+
+        aliased = f"{name}={self.pinned_warehouse}"
+        try:
+            return self._frontend.run(aliased, statement)
+        except QuorateError as error:
+            if error.code != _UNKNOWN_DATABASE or self._opens(aliased):
+                raise
+
+        # The statement has not run: either this state is gone, or the catalog is that of release
+        # 0.6.0, which would take its own name for main. An escape can spell that name too.
+        if (name in statement or "\\" in statement) and self._opens(self.pinned_warehouse):
+            raise QuorateError(
+                f"the cluster's catalog is too old to let {name} mean {self.warehouse}; run "
+                f"quorate upgrade, or write the statement without the name {name} and backslashes"
+            )
         return self._frontend.run(self.pinned_warehouse, statement)
+
+    def _opens(self, catalog: str) -> bool:
+        """Tells whether the server knows a catalog by this name."""
+        try:
+            self._frontend.run(catalog, "SELECT 1")
+        except QuorateError as error:
+            if error.code != _UNKNOWN_DATABASE:
+                raise
+            return False
+        return True
 
     def _all_rows(self, statement: str, *settings: str) -> Rows:
         """Runs a statement whose answer this package reads itself."""

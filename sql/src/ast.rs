@@ -75,7 +75,7 @@ pub use module::{
     RollbackModule,
 };
 pub use moment::{MomentStatement, RestoreStatement, RestoreTarget};
-pub use name::{DatabaseName, Literal, ObjectName, Property};
+pub use name::{AliasedCatalog, DatabaseName, Literal, ObjectName, Property};
 pub use partition::{
     Every, Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm, PartitionValue,
     PartitionValues, TimeUnit,

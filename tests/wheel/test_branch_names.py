@@ -2,7 +2,7 @@
 
 import pytest
 from quorate import QuorateError
-from quorate._alias import redirected
+from quorate.frontend import Frontend
 
 
 @pytest.fixture
@@ -117,27 +117,35 @@ def test_statements_about_branches_and_tags_mean_main(lake, db, branch):
     assert not lake.catalog.table_exists(f"{db}.t")
 
 
-@pytest.mark.parametrize(
-    "statement",
-    [
-        "DROP TABLE lake.t",
-        "DROP DATABASE lake",
-        "DROP TABLE other.lake.lake",
-        "DROP TABLE `lake@other`.d.t",
-        "CREATE DATABASE @.lake",
-        "CREATE TABLE @.lake.lake (lake INT) COMMENT 'it\\'s from lake.d.t'",
-        "ALTER TABLE @.d.t DROP COLUMN lake.a.b",
-        "ALTER TABLE @.d.t ADD COLUMN catalog INT COMMENT 'lake'",
-        "SHOW COLUMNS FROM lake.t",
-        "SHOW TABLES FROM lake",
-        "SHOW DATABASES FROM @ LIKE 'lake'",
-        "SELECT lake.a, catalog lake FROM @.information_schema.tables lake",
-        "GRANT READER ON DATABASE other.a TO USER a, lake@'%'",
-        "/*!99999 ' */ DROP TABLE @.d.t -- ' lake.d.t",
-    ],
-)
-def test_only_a_catalog_is_renamed(statement):
-    def naming(catalog):
-        return statement.replace(" @", f" {catalog}")
+def test_only_a_catalog_is_renamed(lake, db, branch):
+    branch.sql("CREATE DATABASE lake.lake")
+    branch.sql("CREATE TABLE lake.lake.lake (lake INT) COMMENT 'it\\'s from lake.d.t'")
+    branch.sql("ALTER TABLE lake.lake ADD COLUMN `catalog` INT COMMENT 'lake'")
+    assert [row["Field"] for row in branch.sql("SHOW COLUMNS FROM lake.lake")] == [
+        "lake",
+        "catalog",
+    ]
+    assert [list(row.values()) for row in branch.sql("SHOW TABLES FROM lake")] == [["lake"]]
+    comments = "SELECT lake.TABLE_COMMENT FROM lake.information_schema.tables lake"
+    assert branch.sql(f"{comments} WHERE TABLE_NAME = 'lake'") == [
+        {"TABLE_COMMENT": "it's from lake.d.t"}
+    ]
+    branch.sql("DROP TABLE lake.lake")
+    branch.sql("DROP DATABASE lake")
+    assert branch.sql("SHOW DATABASES FROM lake LIKE 'lake'") == []
 
-    assert redirected(naming("lake"), "lake", "lake@job") == naming("`lake@job`")
+
+def test_a_catalog_without_aliases_runs_no_statement_on_main(lake, db, branch, monkeypatch):
+    run = Frontend.run
+
+    def run_without_aliases(frontend, catalog, *statements):
+        # The catalog of release 0.6.0 takes all before the `@` for the name of a catalog.
+        return run(frontend, catalog.replace("=", "_"), *statements)
+
+    monkeypatch.setattr(Frontend, "run", run_without_aliases)
+    for statement in [f"DROP TABLE lake.{db}.t", "ALTER CATALOG 'la\\ke' SET ('comment' = 'x')"]:
+        with pytest.raises(QuorateError, match="run quorate upgrade"):
+            branch.sql(statement)
+    branch.sql(f"DROP TABLE {db}.t")
+    monkeypatch.undo()
+    assert [state.catalog.table_exists(f"{db}.t") for state in (lake, branch)] == [True, False]

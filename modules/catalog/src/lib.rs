@@ -111,7 +111,10 @@ impl Machine for Catalog {
             let is_write = matches!(request, Request::Http(request) if request.method == "POST");
             let cached = is_write.then(|| Cached::small(store));
             let store = cached.as_ref().map_or(store, |cached| cached as &dyn ReadStore);
-            route::requests::evaluate(&Scope { session, context, store, documents, namer }, request)
+            route::requests::evaluate(
+                &Scope::new(session, context, store, documents, namer),
+                request,
+            )
         })?;
         route::space::declare(store, request, &evaluation);
         Ok(evaluation)

@@ -15,6 +15,31 @@ pub struct ObjectName {
     pub name: String,
 }
 
+/// The name of a session's catalog, split into its parts. After ``SET CATALOG `lake=lake@dev` ``
+/// the session is in `lake@dev`, and the name `lake` means that branch or point in time too.
+///
+/// The alias is part of the name, so a client keeps it when it connects again, and a catalog that
+/// knows no aliases refuses the name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AliasedCatalog<'a> {
+    /// The name before `=`. Only a branch or point in time has one: the name of its main catalog.
+    pub alias: Option<&'a str>,
+    /// The name of the catalog without the alias.
+    pub catalog: &'a str,
+}
+
+impl<'a> AliasedCatalog<'a> {
+    /// Splits a name. Any name of another form has no alias.
+    pub fn parse(name: &'a str) -> Self {
+        if let Some((alias, catalog)) = name.split_once('=')
+            && catalog.split_once('@').is_some_and(|(main, _)| main == alias)
+        {
+            return Self { alias: Some(alias), catalog };
+        }
+        Self { alias: None, catalog: name }
+    }
+}
+
 /// `[catalog.]name` of a database.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct DatabaseName {

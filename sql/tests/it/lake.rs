@@ -119,3 +119,18 @@ fn a_table_named_restore_can_be_described() {
         assert!(matches!(catalog_statement(text), Ok(CatalogStatement::Describe(_))), "{text}");
     }
 }
+
+#[test]
+fn grants_on_places_and_the_removal_of_properties_are_printed_as_they_are_parsed() {
+    for text in [
+        "GRANT READER ON CATALOG a, b TO ROLE 'r' WITH GRANT OPTION",
+        "REVOKE WRITER ON DATABASE `a`.`d` FROM ROLE 'r'",
+        "GRANT SELECT ON ALL TABLES IN ALL DATABASES IN CATALOG a TO ROLE 'r'",
+        "GRANT ALL ON ALL MATERIALIZED VIEWS IN DATABASE `d` IN CATALOG a TO ROLE 'r'",
+        "GRANT CREATE TABLE ON ALL DATABASES IN CATALOG a TO ROLE 'r'",
+        "GRANT USAGE, CREATE BRANCH ON CATALOG a TO ROLE 'r'",
+        "ALTER TABLE `d`.`t` UNSET TBLPROPERTIES IF EXISTS ('a.b', 'c')",
+    ] {
+        assert_printed(text, text);
+    }
+}

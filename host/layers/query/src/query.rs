@@ -35,6 +35,7 @@
 //! relation has several rows that are equal in every column, a query with `OR` may return only one
 //! of them.
 
+mod alias;
 mod allocator;
 mod calendar;
 mod definitions;
@@ -61,6 +62,7 @@ use std::time::Instant;
 pub use function::string;
 pub use listing::list;
 pub use memory::{Held, Memory};
+use quorate_sql::AliasedCatalog;
 use quorate_wire::{Column, Constraint, Failure, Place, Relation, RelationName, Rows, Value};
 pub use table::size;
 pub use zone::Zone;
@@ -162,9 +164,15 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// Returns the current catalog and database.
-    fn place(&self) -> Place<'_> {
-        Place::parse(self.database.as_deref().unwrap_or_default())
+    /// Returns the current catalog, without its alias, and the current database.
+    pub fn place(&self) -> Place<'_> {
+        let place = Place::parse(self.database.as_deref().unwrap_or_default());
+        Place { catalog: place.catalog.map(|name| AliasedCatalog::parse(name).catalog), ..place }
+    }
+
+    /// Returns the second name of the current catalog, if the session has given it one.
+    fn catalog_alias(&self) -> Option<&str> {
+        AliasedCatalog::parse(Place::parse(self.database.as_deref()?).catalog?).alias
     }
 
     /// Returns whether `@@sql_mode` contains the mode `name`.
@@ -265,7 +273,10 @@ fn plan(
     relations: &Arc<dyn Relations>,
 ) -> Result<rewrite::Plan, Failure> {
     let pipes_concatenate = scope.has_sql_mode("PIPES_AS_CONCAT");
-    let parsed = parse::query(sql, pipes_concatenate)?;
+    let mut parsed = parse::query(sql, pipes_concatenate)?;
+    if let Some(alias) = scope.catalog_alias() {
+        alias::resolve_in_conditions(&mut parsed.query, alias, scope.place().catalog_name());
+    }
     let tables = tables::Tables::of(&parsed.query, scope, &**relations)?;
     let outputs = shape::outputs(&parsed, scope, &tables);
     rewrite::plan(parsed.query, outputs, scope, &tables)

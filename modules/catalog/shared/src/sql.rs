@@ -8,7 +8,7 @@
 //! - [`relations`] is information_schema, for which [`table_rows`] and [`columns`] make rows.
 
 use quorate_guest::{Context, Document, Evaluation, Failure, Place, ReadStore, Session};
-use quorate_sql::{CatalogStatement, ObjectName, Show};
+use quorate_sql::{AliasedCatalog, CatalogStatement, ObjectName, Show};
 
 use self::columns::Described;
 use super::grants::{Access, Securable};
@@ -65,6 +65,8 @@ pub trait Catalog {
 pub struct Scope<'a> {
     /// The client's session.
     pub session: &'a Session,
+    /// The name that means the session's branch or point in time: see [`AliasedCatalog`].
+    pub alias: Option<&'a str>,
     /// The facts about the last applied entry, and the user of the session.
     pub context: &'a Context,
     /// The state.
@@ -76,9 +78,41 @@ pub struct Scope<'a> {
 }
 
 impl<'a> Scope<'a> {
+    /// Returns the scope of a request.
+    pub fn new(
+        session: &'a Session,
+        context: &'a Context,
+        store: &'a dyn ReadStore,
+        documents: &'a [Document],
+        namer: crate::grants::Namer,
+    ) -> Self {
+        let alias = AliasedCatalog::parse(place_of(session).catalog_name()).alias;
+        Self { session, alias, context, store, documents, namer }
+    }
+
+    /// Returns the scope for statements about privileges, branches and tags. Those belong to the
+    /// main catalog, so its name has no second meaning in such a statement.
+    pub fn without_alias(&self) -> Self {
+        Self { alias: None, ..*self }
+    }
+
     /// Returns the session's current catalog and database.
     pub fn current(&self) -> Place<'a> {
-        Place::parse(self.session.database.as_deref().unwrap_or_default())
+        let place = place_of(self.session);
+        Place { catalog: place.catalog.map(|name| AliasedCatalog::parse(name).catalog), ..place }
+    }
+
+    /// Returns the name of the catalog that a statement means with a name, or without one.
+    pub fn catalog_name<'n>(&'n self, written: Option<&'n str>) -> &'n str {
+        self.aliased_catalog(written).catalog
+    }
+
+    /// Returns that catalog with the alias that it has in the session, or in the written name.
+    pub fn aliased_catalog<'n>(&'n self, written: Option<&'n str>) -> AliasedCatalog<'n> {
+        AliasedCatalog::parse(match written {
+            Some(name) if written != self.alias => name,
+            _ => place_of(self.session).catalog_name(),
+        })
     }
 
     /// Returns the privileges of the user.
@@ -105,4 +139,8 @@ impl<'a> Scope<'a> {
             false => Ok(()),
         }
     }
+}
+
+fn place_of(session: &Session) -> Place<'_> {
+    Place::parse(session.database.as_deref().unwrap_or_default())
 }

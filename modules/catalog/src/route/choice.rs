@@ -19,7 +19,7 @@ pub type Chosen<'a> = Box<dyn Catalog<Command = Command> + 'a>;
 /// # Errors
 /// Fails if there is no such catalog.
 pub fn choose<'a>(scope: &'a Scope<'a>, name: Option<&str>) -> Result<Chosen<'a>, Failure> {
-    let name = name.unwrap_or_else(|| scope.current().catalog_name());
+    let name = scope.catalog_name(name);
     if let Some(branch) = LakeOn::open(scope, name)? {
         return Ok(Box::new(Wrapping(branch)));
     }

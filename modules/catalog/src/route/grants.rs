@@ -84,6 +84,7 @@ fn evaluate_in(
     catalog: Option<&String>,
     statement: GrantObject,
 ) -> Result<Evaluation<Command>, Failure> {
+    let scope = &scope.without_alias();
     let GrantObject { revoke, privileges, mut objects, grantee, grantable } = statement;
     let access = scope.access();
     if names::remove_public(scope, &mut objects, &privileges)? {

@@ -50,7 +50,26 @@ pub fn warnings(scope: &Scope<'_>, text: &str, commands: &[Command]) -> Vec<Stri
     });
     let exposed =
         granted.take(GRANTED_MAX).find_map(|(on, _)| doubts::of_grant(&scope.access(), *on));
-    warning(scope, text, commands).into_iter().chain(exposed).collect()
+    let on_main = granted_on_main(scope, commands);
+    warning(scope, text, commands).into_iter().chain(exposed).chain(on_main).collect()
+}
+
+/// Returns the warning for a change of privileges on the main catalog, in a session in which that
+/// catalog's name means a branch or point in time in other statements.
+fn granted_on_main(scope: &Scope<'_>, commands: &[Command]) -> Option<String> {
+    let alias = scope.alias?;
+    let main = keys::warehouse_id(scope.store, alias)?;
+    let is_on_main = |command: &Command| match command {
+        Command::Grant(change) => change.objects.iter().any(|(on, _)| on.catalog == main),
+        _ => false,
+    };
+    commands.iter().any(is_on_main).then(|| {
+        let own = quote_ident(scope.current().catalog_name());
+        format!(
+            "This statement changes the privileges on the catalog {alias}. For those on {own}, \
+             name it so"
+        )
+    })
 }
 
 /// Returns the warning for a statement that creates something in the internal catalog, or grants

@@ -53,7 +53,9 @@ const PARSERS: [Parser; 13] = [
             "SHOW BRANCHES",
         ],
         forms: || branches::statements::FORMS.map(StatementKind::writes).into(),
-        evaluate: |scope, text| wrapped(branches::statements::evaluate(scope, text).transpose()?),
+        evaluate: |scope, text| {
+            wrapped(branches::statements::evaluate(&scope.without_alias(), text).transpose()?)
+        },
     },
     Parser {
         keywords: &[
@@ -72,7 +74,7 @@ const PARSERS: [Parser; 13] = [
         keywords: &[pairs::KEYWORDS],
         forms: Vec::new,
         evaluate: |scope, text| {
-            let scope = Scope { store: &Cached::new(scope.store), ..*scope };
+            let scope = Scope { store: &Cached::new(scope.store), ..scope.without_alias() };
             Ok(Some(Evaluation::Reply(pairs::evaluate(&scope, text)?)))
         },
     },
@@ -136,7 +138,8 @@ fn procedure(scope: &Scope<'_>, text: &str) -> Parsed {
 }
 
 fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
-    match merge::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
+    let scope = Scope { store: &Cached::new(scope.store), ..scope.without_alias() };
+    match merge::evaluate(&scope, text)? {
         Some(merge::MergeEvaluation::Small(it)) => wrapped(Some(*it)),
         Some(merge::MergeEvaluation::Large(it)) => wrapped(Some(*it)),
         None => Ok(None),

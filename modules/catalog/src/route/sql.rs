@@ -5,9 +5,10 @@ use catalog_iceberg::front::{maintenance, restore, rules};
 use quorate_guest::contract::HostStatement;
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
-    AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
-    DropDatabase, EmptyList, MomentStatement, ObjectName, ParseError, RestoreStatement, Show,
-    ShowFilter, ShowTables, TaskStatement, UnsetProperties, catalog_statement_in,
+    AliasedCatalog, AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike,
+    DatabaseName, DropDatabase, EmptyList, MomentStatement, ObjectName, ParseError,
+    RestoreStatement, Show, ShowFilter, ShowTables, TaskStatement, UnsetProperties,
+    catalog_statement_in,
 };
 
 use super::choice::{Chosen, choose};
@@ -149,6 +150,10 @@ fn pass_on(scope: &Scope<'_>, text: &str, statement: CatalogStatement) -> Evalua
 
 /// Passes on a statement about tags or erasure.
 fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
+    let scope = match statement {
+        MomentStatement::EraseTable(_) => scope,
+        _ => &scope.without_alias(),
+    };
     let name = match &statement {
         MomentStatement::CreateTag { catalog, .. } | MomentStatement::DropTag { catalog, .. } => {
             Some(catalog.as_str())
@@ -279,27 +284,33 @@ fn create_table_like(scope: &Scope<'_>, like: Box<CreateTableLike>) -> Evaluated
 fn use_database(scope: &Scope<'_>, name: &DatabaseName) -> Result<Reply, Failure> {
     let catalog = choose(scope, name.catalog.as_deref())?;
     let database = catalog.use_database(&name.name)?;
-    let name = session_name(&catalog);
+    let name = session_name(&catalog, scope.aliased_catalog(name.catalog.as_deref()).alias);
     let place = Place { catalog: name.as_deref(), database: Some(&database) };
     Ok(Reply::done().with_session(SessionChange::Database(place.text())))
 }
 
 /// Changes the current catalog. The session then has no database, unless it had the catalog before.
-fn set_catalog(scope: &Scope<'_>, name: &str) -> Result<Reply, Failure> {
-    let catalog = choose(scope, Some(name))?;
+fn set_catalog(scope: &Scope<'_>, written: &str) -> Result<Reply, Failure> {
+    let catalog = choose(scope, Some(written))?;
     let (id, name) = catalog.identity();
     scope.access().check_seen(Securable::catalog(id), name)?;
-    let name = session_name(&catalog);
+
+    let name = session_name(&catalog, scope.aliased_catalog(Some(written)).alias);
     let place = Place { catalog: name.as_deref(), database: None };
-    Ok(match scope.current().catalog == place.catalog {
+    Ok(match scope.aliased_catalog(None) == AliasedCatalog::parse(place.catalog_name()) {
         true => Reply::done(),
         false => Reply::done().with_session(SessionChange::Database(place.text())),
     })
 }
 
-/// Works as [`external_name`] for a [`Place`], in which a dot would end the name of the catalog.
-fn session_name(catalog: &Chosen<'_>) -> Option<String> {
-    external_name(catalog).map(|name| name.replace('.', ","))
+/// Returns the name of a catalog for a [`Place`], in which a dot would end that name.
+fn session_name(catalog: &Chosen<'_>, alias: Option<&str>) -> Option<String> {
+    let name = external_name(catalog)?.replace('.', ",");
+    Some(match alias {
+        // `lake@main` is the catalog `lake`, which needs no alias.
+        Some(alias) if alias != name => format!("{alias}={name}"),
+        _ => name,
+    })
 }
 
 /// Returns the name of a catalog, or `None` for the internal one.

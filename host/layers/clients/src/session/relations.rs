@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use quorate_sql::{RESERVED, Scope};
-use quorate_wire::{Body, Column, ColumnType, Failure, Place, RelationName, Reply, Rows, Value};
+use quorate_wire::{Body, Column, ColumnType, Failure, RelationName, Reply, Rows, Value};
 
 use crate::query;
 use crate::session::{show, variables};
@@ -38,7 +38,7 @@ const RELATIONS: [(&str, Read); 7] = [
 /// session's current one.
 pub fn relations(scope: &query::Scope, sql: &str) -> Vec<(RelationName, Result<Rows, Failure>)> {
     let sql = sql.to_ascii_lowercase();
-    let current = Place::parse(scope.database.as_deref().unwrap_or_default()).catalog;
+    let current = scope.place().catalog;
     let mut found = Vec::new();
     for (name, read) in RELATIONS.into_iter().filter(|(name, _)| sql.contains(name)) {
         let name = RelationName::new("information_schema", name);

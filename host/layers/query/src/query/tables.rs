@@ -102,6 +102,9 @@ pub(super) fn completed(parts: &[&str], scope: &Scope) -> Result<RelationName, F
         [table] => (current, database.ok_or_else(failure::no_database)?, *table),
         [schema, table] if schema.eq_ignore_ascii_case(HOST_DATABASE) => (None, *schema, *table),
         [schema, table] => (current, *schema, *table),
+        [catalog, schema, table] if scope.catalog_alias() == Some(catalog) => {
+            (current, *schema, *table)
+        }
         [catalog, schema, table] => (Some(*catalog), *schema, *table),
         _ => return Err(failure::syntax("a table name has at most three parts")),
     };

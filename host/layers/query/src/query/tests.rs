@@ -197,6 +197,10 @@ fn fake() -> Arc<Fake> {
         rows.insert(name.to_string(), vec![text(&[&name.to_string()])]);
         relations.push(Relation { name, columns: vec![column("from")] });
     }
+    let name = RelationName::new("information_schema", "tables");
+    let name = RelationName { catalog: Some("lake@dev".into()), ..name };
+    rows.insert(name.to_string(), vec![text(&["lake@dev"])]);
+    relations.push(Relation { name, columns: vec![column("TABLE_CATALOG")] });
     Arc::new(Fake { relations, rows, scans: Mutex::default(), pages: Mutex::default() })
 }
 

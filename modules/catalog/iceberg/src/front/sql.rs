@@ -149,6 +149,7 @@ impl<'a> Lake<'a> {
     /// # Errors
     /// Fails if there is none.
     pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Self, Failure> {
+        let name = scope.catalog_name(Some(name));
         // The name of a branch or a point in time is refused: `LakeOn` and `LakeAt` open those.
         if let Some(refusal) = read_only(scope.store, name) {
             return Err(refusal.into());

@@ -180,7 +180,9 @@ impl ObjectType {
     /// Returns these privileges, and those that `GRANT ALL` does not list.
     pub(crate) fn storable(self) -> Privileges {
         match self {
-            Self::Catalog => self.privileges().with(ObjectPrivilege::CreateBranch.into()),
+            Self::Catalog => {
+                self.privileges().with(quorate_sql::ObjectPrivilege::CreateBranch.into())
+            }
             _ => self.privileges(),
         }
     }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::client::{Client, DAY_US, ORDERS, TABLES, append, cell_texts, request};
 
+mod alias;
 mod fence;
 mod names;
 mod random;

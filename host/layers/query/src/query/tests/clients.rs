@@ -107,6 +107,24 @@ fn names_of_every_form_are_found() {
 }
 
 #[test]
+fn the_alias_of_the_session_means_its_branch() {
+    let found = |database: &str, condition: &str| {
+        let scope = Scope { database: Some(database.into()), ..scope() };
+        let sql = format!("SELECT * FROM lake.information_schema.tables t WHERE {condition}");
+        shown(&run_in(&scope, &sql).unwrap())
+    };
+    for condition in [
+        "table_catalog = 'lake'",
+        "t.TABLE_CATALOG IN ('a', 'lake')",
+        "table_catalog LIKE 'lake'",
+        "table_catalog = CATALOG() AND 'lake' <> CATALOG()",
+    ] {
+        assert_eq!(found("lake=lake@dev.", condition), ["lake@dev"], "{condition}");
+    }
+    assert_eq!(found("lake@dev.", "TRUE"), ["lake.information_schema.tables"]);
+}
+
+#[test]
 fn names_without_a_catalog_are_in_that_of_the_session() {
     let snapshots = "lake.shop.orders$snapshots";
     for (database, table, found) in [

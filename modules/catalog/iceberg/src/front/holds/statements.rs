@@ -184,7 +184,7 @@ impl Procedure {
         }
 
         let name = ObjectName { name, database: parts.pop(), catalog: parts.pop() };
-        let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+        let catalog = scope.catalog_name(name.catalog.as_deref());
         Ok(PinCommand::Share {
             object: Lake::open(scope, catalog)?.find(&name)?.object.id,
             sharing,

@@ -84,7 +84,7 @@ pub(super) fn begin(
         RestoreTarget::Database(name) => (name.catalog.as_deref(), Some(name.name.clone())),
         RestoreTarget::Catalog(name) => (Some(name.as_str()), None),
     };
-    let catalog = catalog.unwrap_or_else(|| scope.current().catalog_name());
+    let catalog = scope.catalog_name(catalog);
     // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     if catalog.eq_ignore_ascii_case(CATALOG) {
         let message = format!("{CATALOG} keeps no history. Only Iceberg catalogs can be restored");

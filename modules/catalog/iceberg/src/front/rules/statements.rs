@@ -182,15 +182,15 @@ pub(super) fn unknown(name: &str) -> Failure {
 
 /// Completes the name of a place from the session.
 pub(crate) fn qualified(scope: &Scope<'_>, target: RuleTarget) -> Result<RuleTarget, Failure> {
-    let current = || Some(scope.current().catalog_name().to_owned());
+    let meant = |written: Option<String>| scope.catalog_name(written.as_deref()).to_owned();
     Ok(match target {
-        RuleTarget::Catalog(_) => target,
+        RuleTarget::Catalog(name) => RuleTarget::Catalog(meant(Some(name))),
         RuleTarget::Database(DatabaseName { catalog, name }) => {
-            RuleTarget::Database(DatabaseName { catalog: catalog.or_else(current), name })
+            RuleTarget::Database(DatabaseName { catalog: Some(meant(catalog)), name })
         }
         RuleTarget::Table(ObjectName { catalog, database, name }) => {
             let database = Some(scope.database_name(database.as_deref())?);
-            RuleTarget::Table(ObjectName { catalog: catalog.or_else(current), database, name })
+            RuleTarget::Table(ObjectName { catalog: Some(meant(catalog)), database, name })
         }
     })
 }

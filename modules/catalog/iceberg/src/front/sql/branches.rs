@@ -66,7 +66,7 @@ fn change(
     catalog: Option<&str>,
     change: impl FnOnce(&Lake<'_>) -> Result<Evaluation<Command>, Failure>,
 ) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
-    let name = catalog.unwrap_or_else(|| scope.current().catalog_name());
+    let name = scope.catalog_name(catalog);
     let Some(lake) = LakeOn::open(scope, name)? else { return Ok(None) };
     // Fails unless the caller may write on the branch. `confined` then wraps the command so that it
     // changes only the branch.

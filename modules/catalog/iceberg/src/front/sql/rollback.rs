@@ -25,7 +25,7 @@ use crate::state::model::Kind;
 /// Fails if the table lacks the snapshot, if the caller lacks `UPDATE`, or if a rule objects.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
     let Some((name, id)) = parse(text)? else { return Ok(None) };
-    let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+    let catalog = scope.catalog_name(name.catalog.as_deref());
     // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     if catalog.eq_ignore_ascii_case(CATALOG) {
         let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");

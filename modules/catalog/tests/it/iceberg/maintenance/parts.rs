@@ -43,13 +43,8 @@ impl Cleaner {
         let context = &Context { time_us, caller, native_accounts, ..Context::default() };
         let store = &Counting::new(&harness.store);
         let answer = layer::read(store, |store| {
-            let scope = Scope {
-                session: &harness.session,
-                context,
-                store,
-                documents: &[],
-                namer: catalog_iceberg::state::sql_names::in_grant,
-            };
+            let namer = catalog_iceberg::state::sql_names::in_grant;
+            let scope = Scope::new(&harness.session, context, store, &[], namer);
             parts::evaluate(&scope, &format!("READ {} {what}", self.lease)).unwrap()
         });
         let Some(Evaluation::Reply(reply)) = answer else { panic!("{what} is no read") };
