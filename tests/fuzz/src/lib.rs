@@ -49,7 +49,7 @@ pub fn metadata(input: &[u8]) {
         vec![NewView::parse(document).and_then(|new| new.build(LOCATION, UUID, NOW_MS))];
     let view = View::parse(document).and_then(|view| view.check().map(|()| view));
     if let Some(commit) = &commit {
-        tables.push(commit.create(LOCATION, UUID, NOW_MS));
+        tables.push(commit.create(LOCATION, UUID, NOW_MS, Default::default()));
         tables
             .extend(table.iter().filter_map(|it| commit.change(it, LOCATION, NOW_MS).transpose()));
         views.extend(view.iter().filter_map(|it| commit.change_view(it, NOW_MS).transpose()));

@@ -107,11 +107,6 @@ impl Spelling {
     }
 }
 
-/// Returns a new location in the default folder of a namespace: see [`new_folder`].
-pub fn new_location(warehouse: &str, levels: &[String], name: &str, random: &mut Random) -> String {
-    new_folder(&of_namespace(warehouse, levels), name, random)
-}
-
 /// Returns a new location: `database/table-id`. Characters that some clients encode are replaced by
 /// `_`. The id keeps names apart, also those of a table that was dropped before.
 pub fn new_folder(database: &str, name: &str, random: &mut Random) -> String {
@@ -225,11 +220,11 @@ mod tests {
     fn default_locations_have_plain_characters_only() {
         let levels = ["Läden".to_owned(), "a/b".to_owned()];
         let mut random = Random::new(&[0; 32]);
-        let location = new_location(LAKE, &levels, "t %", &mut random);
+        let location = new_folder(&of_namespace(LAKE, &levels), "t %", &mut random);
         let (name, id) = location.rsplit_once('-').unwrap();
         let parts: Vec<_> = name.split('/').filter_map(|part| part.split('.').next()).collect();
         assert_eq!((&*parts.join("/"), id.len()), ("s3://b/lake/L_den/a_b/t__", 8));
-        let long = new_location(LAKE, &levels, &"x".repeat(2000), &mut random);
+        let long = new_folder(&of_namespace(LAKE, &levels), &"x".repeat(2000), &mut random);
         assert!(normal(&long).is_ok());
     }
 }

@@ -237,7 +237,7 @@ impl<'a> Scope<'a> {
     /// Returns a prepared request as an evaluation. Answers with `unchanged` if nothing changes.
     ///
     /// # Errors
-    /// As [`log`](Self::log).
+    /// As [`log_action`](Self::log_action).
     pub(crate) fn take_step(
         &self,
         client: Client,

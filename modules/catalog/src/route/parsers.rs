@@ -147,10 +147,15 @@ fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
 }
 
 fn restore(scope: &Scope<'_>, text: &str) -> Parsed {
-    match large::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
-        Some(large::RestoreEvaluation::Small(it)) => wrapped(Some(*it)),
-        Some(large::RestoreEvaluation::Large(it)) => wrapped(Some(*it)),
-        None => Ok(None),
+    let scope = Scope { store: &Cached::new(scope.store), ..*scope };
+    Ok(large::evaluate(&scope, text)?.map(restore_command))
+}
+
+/// Returns the evaluation of a restore as that of the module.
+pub fn restore_command(evaluation: large::RestoreEvaluation) -> Evaluation<Command> {
+    match evaluation {
+        large::RestoreEvaluation::Small(it) => wrap(*it),
+        large::RestoreEvaluation::Large(it) => wrap(*it),
     }
 }
 

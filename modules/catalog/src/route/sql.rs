@@ -13,7 +13,7 @@ use quorate_sql::{
 
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
-use super::{apply, grants, hints, names, recycled, views};
+use super::{apply, grants, hints, names, parsers, recycled, views};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::names::CATALOG;
@@ -171,7 +171,7 @@ fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
 
 /// Passes on a statement about a restore.
 fn restore(scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
-    restore::steps::evaluate(scope, statement).map(wrap)
+    restore::large::evaluate_parsed(scope, statement, None).map(parsers::restore_command)
 }
 
 /// Passes on a statement about maintenance.

@@ -124,13 +124,12 @@ fn step(scope: &Scope<'_>, low: Vec<u8>, mut left: Left) -> Evaluation<Mending> 
 }
 
 fn follow_up(low: Vec<u8>, left: Left) -> String {
-    let cursor: String = (low, left).pack().iter().map(|byte| format!("{byte:02x}")).collect();
+    let cursor = hex::encode((low, left).pack());
     HostStatement::MEND_TIMES.with(&format!("FROM '{cursor}'"))
 }
 
 fn parse_cursor(text: &str) -> Result<(Vec<u8>, Left), Failure> {
-    let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
-    let bytes: Option<Vec<u8>> = (0..text.len()).step_by(2).map(byte).collect();
+    let bytes = hex::decode(text).ok();
     let cursor = bytes.and_then(|bytes| <(Vec<u8>, Left)>::unpack(&bytes).ok());
     let cursor = cursor.filter(|(low, _)| low.len() <= quorate_guest::store::KEY_BYTES_MAX + 1);
     cursor.ok_or_else(|| invalid("Invalid text after FROM. Leave it out to begin again"))

@@ -159,11 +159,6 @@ fn is_known((key, value): (&String, &String)) -> bool {
 
 impl Commit<'_> {
     /// Returns the valid snapshots that the request adds, each with its [list](Snapshot::list).
-    pub fn added(&self) -> Vec<(SnapshotFacts, Option<String>)> {
-        self.valid_snapshots().into_iter().map(|(facts, list)| (facts.clone(), list)).collect()
-    }
-
-    /// Works as [`added`](Self::added), without copying the facts.
     pub fn valid_snapshots(&self) -> Vec<(&SnapshotFacts, Option<String>)> {
         let valid = self.snapshots().flatten().filter(|one| one.checked.is_ok());
         valid.map(|one| (&one.facts, plain_list(&one.fields))).collect()

@@ -183,20 +183,12 @@ impl<'a> Commit<'a> {
     }
 
     /// Returns the document of the table that the request creates. It ends a staged creation.
-    /// `uuid` and `location` are for a request that names none.
+    /// `uuid` and `location` are for a request that names none. The properties of the request come
+    /// after `defaults`, and before `overrides`.
     ///
     /// # Errors
     /// Fails if the request does not create a table, or if an update is invalid.
-    pub fn create(&self, location: &str, uuid: &str, now_ms: i64) -> Result<Table<'a>> {
-        self.create_with(location, uuid, now_ms, Default::default())
-    }
-
-    /// Works as [`create`](Self::create), with default properties and with properties that replace
-    /// those of the request.
-    ///
-    /// # Errors
-    /// As [`create`](Self::create).
-    pub fn create_with(
+    pub fn create(
         &self,
         location: &str,
         uuid: &str,

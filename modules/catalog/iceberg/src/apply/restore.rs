@@ -135,7 +135,7 @@ impl Change<'_> {
         // The new files were made from the tables as the evaluation saw them. If the plan has
         // another digest now, a table has changed since, so the request must be evaluated again.
         let outdated = || Refusal::new(Reason::Conflict, "a table has changed meanwhile");
-        let mut plan = Plan::limited(self.store, restore, limit)?;
+        let mut plan = Plan::of(self.store, restore, limit)?;
         if plan.digest() != end.plan {
             return Err(outdated());
         }
@@ -178,7 +178,7 @@ impl Change<'_> {
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
         self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
         let after = After { store: self.store, catalog: warehouse, command: command.number };
-        Ok(answer::checked((after, &restore.reach, &plan), before, tag, warnings))
+        Ok(answer::restored((after, &restore.reach, &plan), before, tag, warnings))
     }
 
     /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the name of the tag that

@@ -156,14 +156,7 @@ impl<'a> Appends<'a> {
 
     /// Takes the turn of the table if its appends are rebased. A request can have only one turn, so
     /// this does nothing if a transaction has already asked for the turn of another table.
-    ///
-    /// # Errors
-    /// As [`take_turn`].
-    pub fn take_turn(&self) -> Result<(), Refusal> {
-        if self.gets_turn() { Ok(()) } else { Err(waits()) }
-    }
-
-    /// Works as [`take_turn`](Self::take_turn). Returns false if the request must wait.
+    /// Returns false if the request must wait.
     pub(super) fn gets_turn(&self) -> bool {
         !self.is_merging
             || self.company.has_turn.replace(true)

@@ -70,23 +70,10 @@ impl Scope<'_> {
         Ok(Prepared::Write(documents, Action::Stage { swap, metadata }))
     }
 
-    /// Returns the first metadata of a staged table, and the folders that it needs on a disk.
-    /// Reserves nothing: [`create_table`](Self::create_table) does.
-    ///
-    /// # Errors
-    /// As [`create_table`](Self::create_table).
-    pub fn stage_table(
-        &self,
-        place: &Place,
-        request: NewTable,
-    ) -> Result<(Table<'static>, Documents), Refusal> {
-        self.new_table(place, request, &mut self.random())
-    }
-
     /// Prepares a new view.
     ///
     /// # Errors
-    /// As [`create_table`](Self::create_table).
+    /// As [`prepare_table`](Self::prepare_table).
     pub(crate) fn prepare_view(
         &self,
         place: &Place,

@@ -63,7 +63,7 @@ impl Scope<'_> {
         let location = self.new_location(place, None, name, random)?;
         // The catalog's `table-default.*` and `table-override.*` properties.
         let given = given(&place.warehouse);
-        let mut table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        let mut table = commit.create(&location, &random.uuid(), self.now_ms(), given)?;
         // Refuse properties that would steer other clients, such as `s3.endpoint`.
         client_settings::check(&place.warehouse, None, &table.properties)?;
 

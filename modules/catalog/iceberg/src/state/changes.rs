@@ -10,7 +10,7 @@ use super::model::Object;
 use crate::format::metadata::json::Output;
 use crate::format::metadata::{SnapshotSummary, Summary};
 use crate::shared::changes::Change;
-pub use crate::shared::changes::{CHANGES_MAX, record};
+use crate::shared::changes::record;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 

@@ -45,7 +45,6 @@ use super::model::{
 use crate::format::names::is_possible;
 use crate::format::versions::MAIN;
 use crate::shared::grants::Visible;
-pub use crate::shared::keys::CHANGES;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
 use crate::shared::names::{Name, fold};
 
@@ -191,13 +190,6 @@ pub fn is_attached(store: &dyn ReadStore, namespace: &Namespace) -> bool {
 pub fn live_namespace(store: &dyn ReadStore, id: u64) -> Option<Namespace> {
     let namespace = NAMESPACES.get(store, &id);
     namespace.filter(|one| WAREHOUSES.contains(store, &one.warehouse) && is_attached(store, one))
-}
-
-/// Returns whether a table or view was dropped with its namespace or warehouse, and a job will
-/// remove it.
-pub fn is_left_over(store: &dyn ReadStore, object: u64) -> bool {
-    let object = OBJECTS.get(store, &object);
-    object.is_some_and(|object| live_namespace(store, object.namespace).is_none())
 }
 
 /// Returns a namespace.

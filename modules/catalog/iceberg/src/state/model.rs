@@ -20,7 +20,6 @@ pub(crate) use super::Place;
 use crate::format::folders::Spelling;
 use crate::format::metadata::outline::Outline;
 use crate::format::metadata::{Column, Extent, Size, SnapshotSummary, columns};
-pub use crate::shared::changes::Change;
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
 use crate::shared::model::Stamp;

@@ -45,7 +45,7 @@ pub mod shown;
 mod tables;
 pub mod undo;
 
-pub use past::{Changed, Past, changed};
+pub use past::{Past, changed};
 pub use resolve::{Moment, is_kept, resolve};
 pub(crate) use resolve::{as_of, has_changed};
 pub(crate) use tables::{HEADS, NO_JOURNAL, REFS_TOLD_MAX, records_at, refs_at};

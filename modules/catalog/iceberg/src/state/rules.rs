@@ -27,7 +27,6 @@ use quorate_guest::ReadStore;
 
 use super::model::{Definition, Namespace, Object, Properties, Warehouse};
 use crate::format::metadata::Summary;
-use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 
 mod append_only;
@@ -148,10 +147,6 @@ pub enum Operation {
 
 /// A change after which the table or view exists.
 pub struct Case<'a> {
-    /// The warehouse.
-    pub warehouse: &'a Warehouse,
-    /// The namespace in which the object is after the change, with the rules of its parents.
-    pub namespace: &'a Namespace,
     /// The object, with the name that it has after the change.
     pub object: &'a Object,
     /// The definition before the change; `None` if the object is new, or is checked as it is.
@@ -260,25 +255,6 @@ fn all() -> impl Iterator<Item = FullRule> {
 /// Returns the properties of all built-in rules.
 pub fn properties() -> impl Iterator<Item = &'static str> {
     all().map(|rule| rule.property)
-}
-
-/// Checks a change against the rules that judge a [`Case`]. [`Judge`] asks all rules.
-///
-/// # Errors
-/// Fails if it breaks one that does not only warn. The message names rule and reason.
-pub fn check(case: &Case<'_>) -> Result<(), Refusal> {
-    let own = &case.before.unwrap_or(case.after).properties;
-    let properties = [own, &case.namespace.properties, &case.warehouse.properties];
-    for rule in RULES.iter().filter(|rule| rule.setting(&properties).is_some_and(|it| !it.warns)) {
-        if let Err(why) = (rule.check)(case) {
-            let name = dotted(&case.namespace.levels, Some(&case.object.name));
-            let Rule { property, on, .. } = rule;
-            let message =
-                format!("Commit rule {property}={on} forbids this change of {name}: {why}");
-            return Err(Refusal::new(Reason::Forbidden, message));
-        }
-    }
-    Ok(())
 }
 
 /// Returns whether the columns of a table are judged. `properties` are those of the table, its

@@ -166,7 +166,7 @@ fn a_commit_ends_a_staged_creation() {
     let body = staged();
     let commit = Commit::parse(body.as_bytes()).unwrap();
     assert!(commit.creates());
-    let table = commit.create(LOCATION, UUID, NOW).unwrap();
+    let table = commit.create(LOCATION, UUID, NOW, Default::default()).unwrap();
     table.check().unwrap();
     assert_eq!(table.uuid.as_deref(), Some("00000000-0000-0000-0000-000000000001"));
     assert_eq!((table.format_version, table.location.as_str()), (3, "s3://lake/staged"));
@@ -180,7 +180,10 @@ fn a_commit_ends_a_staged_creation() {
 #[test]
 fn a_table_without_a_true_uuid_is_refused() {
     let body = staged().replace("00000000-0000", "x");
-    let error = Commit::parse(body.as_bytes()).unwrap().create(LOCATION, UUID, NOW).unwrap_err();
+    let error = Commit::parse(body.as_bytes())
+        .unwrap()
+        .create(LOCATION, UUID, NOW, Default::default())
+        .unwrap_err();
     assert_eq!(error.message(), "Cannot set uuid: it is no UUID");
 }
 
@@ -188,7 +191,10 @@ fn a_table_without_a_true_uuid_is_refused() {
 fn a_creation_without_details_gets_defaults() {
     let body = r#"{"requirements": [{"type": "assert-create"}], "updates": [
         {"action": "add-schema", "schema": {"type": "struct", "fields": []}}]}"#;
-    let table = Commit::parse(body.as_bytes()).unwrap().create("s3://lake/t/", UUID, NOW).unwrap();
+    let table = Commit::parse(body.as_bytes())
+        .unwrap()
+        .create("s3://lake/t/", UUID, NOW, Default::default())
+        .unwrap();
     assert_eq!((table.uuid.as_deref(), table.location.as_str()), (Some(UUID), "s3://lake/t"));
     assert_eq!((table.partition_specs.len(), table.sort_orders.len()), (1, 1));
     assert_eq!(table.format_version, 2);
@@ -203,6 +209,9 @@ fn a_staged_table_must_not_exist_yet() {
     assert_eq!(error, Error::Conflict("Requirement failed: table already exists".to_owned()));
 
     let other = body.replace("[{\"type\": \"assert-create\"}]", "[{\"type\": \"assert-create\"}, {\"type\": \"assert-default-spec-id\", \"default-spec-id\": 0}]");
-    let error = Commit::parse(other.as_bytes()).unwrap().create("", UUID, NOW).unwrap_err();
+    let error = Commit::parse(other.as_bytes())
+        .unwrap()
+        .create("", UUID, NOW, Default::default())
+        .unwrap_err();
     assert!(error.message().starts_with("Invalid create requirements"), "{error}");
 }

@@ -96,13 +96,9 @@ impl Page {
 /// Returns a name as a token: two hexadecimal digits for each byte. The token must be safe in a
 /// URL, because some clients do not percent-encode it in their next request.
 fn encode(name: &str) -> String {
-    name.bytes().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(name)
 }
 
 fn decode(token: &str) -> Option<String> {
-    let bytes = token.as_bytes().chunks(2).map(|pair| {
-        let text = str::from_utf8(pair).ok().filter(|text| text.len() == 2)?;
-        u8::from_str_radix(text, 16).ok()
-    });
-    String::from_utf8(bytes.collect::<Option<_>>()?).ok()
+    String::from_utf8(hex::decode(token).ok()?).ok()
 }

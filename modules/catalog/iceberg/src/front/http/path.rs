@@ -5,7 +5,7 @@
 
 use quorate_guest::{HttpRequest, percent_decode};
 
-pub use crate::format::names::{encode_levels, levels};
+pub use crate::format::names::levels;
 use crate::format::refusal::{Reason, Refusal};
 
 /// Decodes a part of a path. Java's clients write `+` for a blank; others encode a real `+`.
@@ -43,6 +43,7 @@ pub fn parameter(request: &HttpRequest, name: &str) -> Result<Option<String>, Re
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::names::encode_levels;
 
     #[test]
     fn a_text_that_is_not_utf_8_is_refused() {

@@ -57,19 +57,11 @@ pub const LIST: &str = "restore ";
 /// Only as many documents are read as fit into one request. If these are all that the restore
 /// needs, the restore is also tried, and a warning tells why it would fail. If the plan has too
 /// many objects for one call, no document is read, and the host gets the rows from [`scan`].
+/// With a `limit`, leaves out what the undo does not cover.
 ///
 /// # Errors
 /// Fails if there is no plan.
-pub fn evaluate(
-    scope: &Scope<'_>,
-    warehouse: &Warehouse,
-    restore: Restore,
-) -> Result<Evaluation<Command>, Refusal> {
-    limited(scope, warehouse, restore, None)
-}
-
-/// Works as [`evaluate`]. With a `limit`, leaves out what the undo does not cover.
-pub(super) fn limited(
+pub(super) fn evaluate(
     scope: &Scope<'_>,
     warehouse: &Warehouse,
     restore: Restore,
@@ -86,7 +78,7 @@ pub(super) fn limited(
     let columns =
         Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules"]);
     let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
-    let mut plan = match Plan::limited(scope.store, &restore, limit) {
+    let mut plan = match Plan::of(scope.store, &restore, limit) {
         Err(why) if why.reason == Reason::TooLarge => {
             let (until, command) = match limit {
                 None => (None, None),

@@ -76,8 +76,20 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
     let Ok(CatalogStatement::Restore(statement)) = parsed else { return Ok(None) };
     let clause = &text[head.len()..];
     let limit = if clause.is_empty() { None } else { Some(read_limit(scope, &statement, clause)?) };
+    evaluate_parsed(scope, statement, limit).map(Some)
+}
 
-    Ok(Some(match statement {
+/// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
+///
+/// # Errors
+/// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
+pub fn evaluate_parsed(
+    scope: &sql::Scope<'_>,
+    statement: RestoreStatement,
+    limit: Option<UndoLimit>,
+) -> Result<RestoreEvaluation, Failure> {
+    let prepare = &Scope::of(scope);
+    Ok(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
             RestoreEvaluation::Large(resume(prepare, latest(scope.store, number))?.into())
         }
@@ -92,16 +104,19 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
             }
             match explain {
                 true => RestoreEvaluation::Small(
-                    explain::limited(prepare, &warehouse, restore, limit)?.into(),
+                    explain::evaluate(prepare, &warehouse, restore, limit)?.into(),
                 ),
+                // A restore is numbered by the LSN at which it is evaluated. If two restores get
+                // the same number, the second one meets a conflict, and gets a later number when it
+                // is evaluated again.
                 false => choose(prepare, &warehouse, scope.context.lsn, restore, true, limit)?,
             }
         }
-    }))
+    })
 }
 
 /// Returns a `RESTORE` without the clause [`ONLY_UNTIL`], which the main grammar lacks.
-pub fn without_limit(text: &str) -> &str {
+fn without_limit(text: &str) -> &str {
     let all = quorate_sql::tokens(text).unwrap_or_default();
     let clause = all.iter().find(|token| Tokens::new(&text[token.start..]).accept(ONLY_UNTIL));
     clause.map_or(text, |token| &text[..token.start])
@@ -187,8 +202,7 @@ fn choose(
     let can_grow = matches!(restore.reach, Reach::Below(_));
     // A restore also becomes a publication if its plan is larger than the catalog's property
     // `restore.step-size` allows for one command.
-    let exceeds =
-        |size| Plan::limited(scope.store, &restore, limit).is_ok_and(|plan| plan.len() > size);
+    let exceeds = |size| Plan::of(scope.store, &restore, limit).is_ok_and(|plan| plan.len() > size);
     if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
         match steps::step(scope, warehouse, number, &restore, is_first, limit) {
             Err(why) if can_grow && why.reason == Reason::TooLarge => {}

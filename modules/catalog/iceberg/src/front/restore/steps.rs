@@ -17,7 +17,6 @@ use quorate_guest::requests::{continue_with, generation};
 use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{RestoreStatement, RestoreTarget};
 
-use super::explain;
 use crate::format::metadata::Need;
 use crate::format::refusal::{Reason, Refusal};
 use crate::front::sql::{Lake, names};
@@ -28,48 +27,17 @@ use crate::shared::names::CATALOG;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
 use crate::state::command::{Action, Client, Command};
-use crate::state::keys::WAREHOUSES;
 use crate::state::model::Warehouse;
 use crate::state::moments::{self, Past};
 use crate::state::restore::covers::UndoLimit;
 use crate::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
 use crate::state::restore::plan::{Item, Plan};
-use crate::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
+use crate::state::restore::{self, CHANGED_MAX, answer, too_large};
 use crate::state::sql_names::meanings;
 
 /// The maximum number of steps that may prepare objects again because writers have changed them
 /// meanwhile. After that, the restore fails.
 const REPEATS_MAX: u64 = 10;
-
-/// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
-///
-/// # Errors
-/// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
-pub fn evaluate(
-    scope: &Scope<'_>,
-    statement: RestoreStatement,
-) -> Result<Evaluation<Command>, Failure> {
-    let prepare = prepare::Scope::of(scope);
-    match statement {
-        RestoreStatement::Begin { target, moment, explain } => {
-            let (warehouse, restore) = begin(scope, &target, &moment)?;
-            // A restore is numbered by the LSN at which it is evaluated. If two restores get the
-            // same number, the second one meets a conflict, and gets a later number when it is
-            // evaluated again.
-            let number = scope.context.lsn;
-            Ok(match explain {
-                true => explain::evaluate(&prepare, &warehouse, restore)?,
-                false => step(&prepare, &warehouse, number, &restore, true, None)?,
-            })
-        }
-        RestoreStatement::Resume(number) => {
-            let restore = running(&prepare, number)?;
-            let warehouse = WAREHOUSES.get(scope.store, &restore.warehouse);
-            let warehouse = warehouse.ok_or_else(|| unknown(number))?;
-            Ok(step(&prepare, &warehouse, number, &restore, false, None)?)
-        }
-    }
-}
 
 /// Resolves the names and the moment of a statement.
 pub(super) fn begin(
@@ -154,7 +122,7 @@ pub(super) fn step(
     is_first: bool,
     limit: Option<UndoLimit>,
 ) -> Result<Evaluation<Command>, Refusal> {
-    let mut plan = Plan::limited(scope.store, restore, limit)?;
+    let mut plan = Plan::of(scope.store, restore, limit)?;
     plan.check(&scope.access())?;
 
     // The plan is made anew in each step, because writers go on meanwhile. An object is pending

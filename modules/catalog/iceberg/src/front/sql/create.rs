@@ -7,7 +7,7 @@
 //! metadata into a refusal. The *internal catalog* has StarRocks' own tables.
 
 use quorate_guest::Failure;
-use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
+use quorate_sql::{CreateTable, IcebergTable, KeyKind, TableKey};
 
 use super::paths::{self, FieldPath};
 use super::properties;
@@ -104,10 +104,4 @@ fn identifier(key: &TableKey, paths: &[FieldPath<'_>]) -> Result<Vec<i32>, Failu
         ids.push(id);
     }
     Ok(ids)
-}
-
-/// Returns name and value of a property in Iceberg.
-#[deprecated(note = "`new_table` renames the properties")]
-pub fn renamed(property: &Property) -> (String, String) {
-    (properties::renamed(&property.key).to_owned(), property.value.clone())
 }

@@ -6,8 +6,7 @@
 //! To *unregister* a table is to hand it over to another catalog. A *definition* is the state's
 //! summary of an object's columns and properties.
 
-use quorate_guest::{Evaluation, Failure, RelationPage, Value};
-use quorate_sql::ShowFilter;
+use quorate_guest::{RelationPage, Value};
 
 use crate::format::names::dotted;
 use crate::shared::calendar::timestamp_text;
@@ -61,10 +60,4 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
         ])
     };
     RelationPage { rows: page.entries.into_iter().filter_map(row).collect(), next: page.next }
-}
-
-/// Evaluates `SHOW CATALOG RECYCLE BIN`, which logs no command of any type `C`.
-#[deprecated(note = "use `Catalog::evaluate`")]
-pub fn evaluate<C>(filter: Option<ShowFilter>) -> Result<Evaluation<C>, Failure> {
-    crate::shared::sql::recycled::listing(filter).map(Evaluation::Listing)
 }

@@ -258,9 +258,3 @@ fn versions(visited: &Visited<'_>, rows: &mut Vec<Row>) {
         number(totals.bytes),
     ]);
 }
-
-/// Calls [`relation`].
-#[deprecated(note = "use `relation`")]
-pub fn describe(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
-    relation(access, name)
-}

@@ -231,31 +231,3 @@ pub fn is_named(old: &Type, stated: &Type) -> bool {
 pub fn may_become(old: &Type, new: &Type) -> bool {
     matches!((old, new), (Type::Primitive(old), Type::Primitive(new)) if old.may_become(new))
 }
-
-/// Numbers the fields of a table of format 2, for [`field`] and [`kind`].
-#[derive(Debug, Clone, Copy)]
-pub struct FieldIds {
-    /// The last number that was given.
-    pub last: i32,
-}
-
-impl FieldIds {
-    fn with<T>(&mut self, make: impl FnOnce(&mut Fields) -> T) -> T {
-        let mut fields = Fields { last: self.last, format_version: 2 };
-        let made = make(&mut fields);
-        self.last = fields.last;
-        made
-    }
-}
-
-/// Calls [`Fields::column`].
-#[deprecated(note = "use `Fields::column`")]
-pub fn field(column: &ColumnDef, ids: &mut FieldIds) -> Result<Field, Failure> {
-    ids.with(|fields| fields.column(column))
-}
-
-/// Calls [`Fields::kind`].
-#[deprecated(note = "use `Fields::kind`")]
-pub fn kind(data_type: &DataType, ids: &mut FieldIds) -> Result<Type, Failure> {
-    ids.with(|fields| fields.kind(data_type))
-}

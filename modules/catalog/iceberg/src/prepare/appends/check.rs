@@ -140,21 +140,11 @@ impl Appends<'_> {
         lists.files.wanted()
     }
 
-    /// Checks the appends of a commit that turns `old` into `new`. Returns `None` if it has none,
-    /// or if the check is off. A list that a clean may have deleted must exist in any case.
+    /// Checks the appends of a commit that turns `old` into `new`, unless the check is off, and
+    /// counts its deletes. A list that a clean may have deleted must exist in any case.
     ///
     /// # Errors
     /// Refuses with status 400. Clients then delete their files, and do not repeat the commit.
-    pub fn check(
-        &self,
-        commit: &Commit<'_>,
-        old: &Table<'_>,
-        new: &Table<'_>,
-    ) -> Result<Option<Appended>, Halt> {
-        Ok(self.check_and_count(commit, old, new)?.appended)
-    }
-
-    /// Works as [`check`](Self::check), and also counts deletes.
     pub(crate) fn check_and_count(
         &self,
         commit: &Commit<'_>,

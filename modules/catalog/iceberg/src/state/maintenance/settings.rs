@@ -252,13 +252,6 @@ pub fn is_used(store: &dyn ReadStore, warehouse: u64) -> bool {
     rows.any(|(count, (_, row))| count == SWITCHES_MAX || row.own.or(row.around) == Some(true))
 }
 
-/// Returns whether a property belongs to maintenance.
-pub fn is_setting(name: &str) -> bool {
-    [SWITCH, INTERVAL, SMALL_FILES].contains(&name)
-        || OF_EXPIRY.contains(&name)
-        || OF_CATALOG.contains(&name)
-}
-
 /// Checks the properties that a catalog gets. `all` are those that it has then.
 ///
 /// # Errors
@@ -337,18 +330,6 @@ pub fn check_commit(
 /// such a file cannot switch maintenance on.
 pub fn is_registered(summary: &Summary) -> bool {
     summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
-}
-
-/// Checks a property of a database, table or view. The properties of a catalog do not get this
-/// check.
-///
-/// # Errors
-/// Fails if the property is a doubt: it looks like a setting, but cannot be followed.
-pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
-    match Doubt::of(name, value, false) {
-        Some(doubt) => Err(Refusal::new(Reason::Argument, doubt.warning(name))),
-        None => Ok(()),
-    }
 }
 
 /// Checks that the caller may set a property below the catalog.

@@ -42,18 +42,8 @@ pub(crate) struct After<'a> {
 }
 
 /// Returns the answer to a restore. `before` is the position before it, which `tag` may keep.
-pub fn restored(
-    (catalog, reach, plan): (&str, &Reach, &Plan),
-    before: String,
-    tag: Option<String>,
-    warnings: Vec<String>,
-) -> Reply {
-    let texts = statements(catalog, targets(reach, &plan.items), (before, tag), "");
-    with_warnings(reply(plan.len() as u64, texts), warnings)
-}
-
-/// Works as [`restored`], and checks that the `Undo` names the right databases.
-pub(crate) fn checked(
+/// Checks that the `Undo` names the right databases.
+pub(crate) fn restored(
     (after, reach, plan): (After<'_>, &Reach, &Plan),
     before: String,
     tag: Option<String>,

@@ -75,11 +75,6 @@ impl Ending {
         }
     }
 
-    /// Returns whether the tag exists with this moment. A user may have dropped or replaced it.
-    pub fn has_tag(&self, store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bool {
-        self.find_tag(store, warehouse, lsn).is_some()
-    }
-
     /// Returns a name for the tag of a restore or merge that no other one has.
     pub(crate) fn free_tag(&self, store: &dyn ReadStore, warehouse: u64, noun: &str) -> String {
         let others = (2_u64..).map(|number| format!("{}-{number}", self.tag_of(noun)));
@@ -108,12 +103,7 @@ impl Ending {
         names.filter(|it| *it == plain || has_stem(it) && is_of_restore(it)).max()
     }
 
-    /// Removes the rows. Returns the warehouse in which the caller must drop the tag.
-    pub fn clear(&self, store: &mut dyn WriteStore) -> Option<u64> {
-        self.finish(store).map(|(warehouse, _)| warehouse)
-    }
-
-    /// Works as [`clear`](Self::clear), and also returns the name of the tag.
+    /// Removes the rows. Returns the warehouse and the name of the tag that the caller must drop.
     pub(crate) fn finish(&self, store: &mut dyn WriteStore) -> Option<(u64, String)> {
         let (warehouse, lsn) = match *self {
             Self::Undo { warehouse, lsn } => (warehouse, lsn),

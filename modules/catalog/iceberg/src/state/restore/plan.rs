@@ -178,16 +178,12 @@ impl Item {
 }
 
 impl Plan {
-    /// Compares the present with the moment of a restore.
+    /// Compares the present with the moment of a restore. With a `limit`, leaves out what the undo
+    /// does not cover.
     ///
     /// # Errors
     /// Fails if the moment is no longer kept, or if too much has changed since.
-    pub fn of(store: &dyn ReadStore, restore: &Restore) -> Result<Self, Refusal> {
-        Self::limited(store, restore, None)
-    }
-
-    /// Works as [`of`](Self::of). With a `limit`, leaves out what the undo does not cover.
-    pub(crate) fn limited(
+    pub(crate) fn of(
         store: &dyn ReadStore,
         restore: &Restore,
         limit: Option<UndoLimit>,

@@ -382,10 +382,9 @@ impl FullRule {
 
         let verdict = match self.check {
             RuleFunction::Full(check) => check(case, setting.value),
+            RuleFunction::Plain(_) if !switches.has_namespace() => return None,
             RuleFunction::Plain(check) => check(&Case {
-                warehouse: case.warehouse,
                 after: case.after?.definition,
-                namespace: &switches.inherited()?,
                 object: case.object,
                 before: case.before.map(|side| side.definition),
                 summary: case.summary,

@@ -65,6 +65,11 @@ impl<'a> Switches<'a> {
         Some(nearest)
     }
 
+    /// Returns false for the switches of a warehouse alone.
+    pub(crate) fn has_namespace(&self) -> bool {
+        !self.namespaces.is_empty()
+    }
+
     /// Returns the ids of the namespaces and of the warehouse.
     pub(crate) fn ids(&self) -> impl Iterator<Item = u64> {
         self.namespaces.iter().map(|one| one.id).chain([self.warehouse.id])

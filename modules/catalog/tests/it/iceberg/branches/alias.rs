@@ -3,7 +3,7 @@
 use quorate_guest::errors;
 
 use super::{column, metadata, on_dev, with_branch};
-use crate::iceberg::client::{Client, JACK, ORDERS};
+use crate::iceberg::client::{Client, ORDERS};
 
 /// Returns a client whose session is in `lake@name`, with the alias. `lake` has the tag `before`.
 fn aliased(name: &str) -> Client {
@@ -99,7 +99,6 @@ fn statements_about_branches_tags_and_privileges_mean_main() {
         "DROP TABLE lake.shop.orders",
     ]);
     assert_eq!(column(&mut client, "SHOW BRANCHES FROM lake", 0), ["dev", "other"]);
-    client.harness.accounts.add_user(JACK, "jack");
     for privileges in ["SELECT ON TABLE lake.shop.orders", "READER ON CATALOG lake"] {
         let reply = client.harness.text(&format!("GRANT {privileges} TO jack"));
         let warnings = format!("{:?}", reply.expect(privileges).warnings);

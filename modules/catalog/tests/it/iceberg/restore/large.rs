@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use catalog::Catalog;
 use catalog_format::random::Random;
-use catalog_iceberg::state::keys::CHANGES;
 use catalog_iceberg::state::publication::layer::{self, LAYERS};
+use catalog_shared::keys::CHANGES;
 use catalog_shared::keys::{Tail, tag};
 use quorate_guest::roles::DB_ADMIN;
 use quorate_guest::{Machine, ReadStore, errors, store};
