@@ -29,6 +29,7 @@ const fn crate_length(module: &str) -> usize {
     length
 }
 
+/// Expands to the path of the calling module, with `quorate` in the place of its crate.
 #[macro_export]
 macro_rules! log_target {
     () => {{
@@ -42,6 +43,7 @@ macro_rules! log_target {
     }};
 }
 
+/// Writes a line at a level such as `INFO`. The default target is that of the calling module.
 #[macro_export]
 macro_rules! log_line {
     ($level:ident, target: $target:expr, $($rest:tt)+) => {
@@ -56,21 +58,25 @@ macro_rules! log_line {
     };
 }
 
+/// Works as `tracing::debug!`, with the module's path in `quorate` as the default target.
 #[macro_export]
 macro_rules! log_debug {
     ($($all:tt)+) => { $crate::log_line!(DEBUG, $($all)+) };
 }
 
+/// Works as `tracing::info!`, with the module's path in `quorate` as the default target.
 #[macro_export]
 macro_rules! log_info {
     ($($all:tt)+) => { $crate::log_line!(INFO, $($all)+) };
 }
 
+/// Works as `tracing::warn!`, with the module's path in `quorate` as the default target.
 #[macro_export]
 macro_rules! log_warn {
     ($($all:tt)+) => { $crate::log_line!(WARN, $($all)+) };
 }
 
+/// Works as `tracing::error!`, with the module's path in `quorate` as the default target.
 #[macro_export]
 macro_rules! log_error {
     ($($all:tt)+) => { $crate::log_line!(ERROR, $($all)+) };

@@ -48,9 +48,13 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// False if a redirection is the answer.
     pub follows_redirects: bool,
+    /// Time limit for a request with its answer.
     pub timeout: Duration,
+    /// The setting that errors name as the place for a private CA.
     pub ca_setting: String,
+    /// The proxies for outgoing requests, by default those of the environment.
     pub proxies: Arc<Proxies>,
+    /// The further settings of an object store. `None` for any other server.
     pub store: Option<store::Settings>,
 }
 

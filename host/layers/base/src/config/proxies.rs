@@ -18,10 +18,12 @@ pub(super) const UNKNOWN: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 pub struct Proxies(Arc<[Network]>);
 
 impl Proxies {
+    /// Returns true if no proxy is trusted, so that `X-Forwarded-For` never counts.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
+    /// Returns whether an address is that of a trusted proxy.
     pub fn contains(&self, address: IpAddr) -> bool {
         self.0.iter().any(|network| network.contains(address))
     }

@@ -22,6 +22,7 @@ use crate::config::{Port, TlsMode, TlsSettings};
 pub struct TlsFault {
     /// The file, the reason and the remedy.
     pub message: String,
+    /// The callers that the fault shuts out, and how certain that is.
     pub effect: TlsEffect,
     judge: Judge,
     kind: FaultKind,

@@ -25,6 +25,7 @@ const ABORT_TAG: u8 = 0xab;
 /// The place of a command in the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CommandPosition {
+    /// The entry that contains the command.
     pub lsn: Lsn,
     /// The number of the command in its entry, from 0. Scheduled activations have `u32::MAX`.
     pub index: u32,
@@ -43,9 +44,11 @@ impl fmt::Display for CommandPosition {
 /// The decision that a command does not run, and has the outcome "aborted".
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Abort {
+    /// The command that must not run.
     pub command: CommandPosition,
     /// The number of earlier aborts for the same entry.
     pub earlier_aborts: u32,
+    /// The user who has asked for the abort. The replacement runs as this user.
     pub operator: Caller,
     /// Runs in place of the command: the rollback or the deactivation of its module.
     pub replacement: Option<HostCommand>,

@@ -13,9 +13,11 @@ use super::outcome::Outcome;
 /// A batch, as the log has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BatchCommand {
+    /// One key for all calls. `None` if the request has no `Idempotency-Key`.
     pub key: Option<IdempotencyKey>,
     /// The module that has made the commands of the calls.
     pub digest: ModuleDigest,
+    /// The calls, and the rule for one that fails.
     pub batch: CallBatch,
 }
 codec!(struct BatchCommand { key, digest, batch });
@@ -25,6 +27,7 @@ codec!(struct BatchCommand { key, digest, batch });
 pub struct CallBatch {
     /// True if the first call that fails undoes all others.
     pub is_atomic: bool,
+    /// One for each call of the request, including the refused ones.
     pub calls: Vec<BatchedCall>,
 }
 codec!(struct CallBatch { is_atomic, calls });
@@ -46,7 +49,12 @@ pub enum BatchResults {
     /// The outcome of each call.
     Each(Vec<Outcome>),
     /// The call at this position, counted from 0, has failed, and so an atomic batch has no effect.
-    Undone { position: u32, outcome: Outcome },
+    Undone {
+        /// The index of the failed call in the batch.
+        position: u32,
+        /// The outcome of the failed call. Those of the others are dropped.
+        outcome: Outcome,
+    },
 }
 codec!(enum BatchResults { 0 = Each(outcomes), 1 = Undone { position, outcome } });
 

@@ -9,8 +9,11 @@ use super::ids::{ClusterId, Generation, Lsn};
 /// restore, or from a cluster that was made anew, is never taken for one of this history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EventPosition {
+    /// The cluster whose log has the entry.
     pub cluster: ClusterId,
+    /// Tells this history from those before and after a restore.
     pub generation: Generation,
+    /// The entry within or after which the position lies.
     pub lsn: Lsn,
     /// The last change of the entry that lies before the position.
     ordinal: u32,

@@ -8,6 +8,7 @@ use super::ids::ModuleDigest;
 /// The `Idempotency-Key` of a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IdempotencyKey {
+    /// The key as the client has chosen it. Each user has keys of their own.
     pub text: String,
     /// The hash of the request's method, path, query and body.
     pub request: [u8; 32],
@@ -34,10 +35,13 @@ impl IdempotencyKey {
 /// A command of a module that runs only if its user has not used the key before.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyedCommand {
+    /// The key under which the first answer is kept for repeated requests.
     pub key: IdempotencyKey,
     /// True if the frontend evaluates the request again after a conflict, which is no answer then.
     pub may_repeat: bool,
+    /// The module that has made the command.
     pub digest: ModuleDigest,
+    /// The command in the module's own encoding.
     pub payload: Bytes,
 }
 

@@ -16,7 +16,9 @@ pub const READ_RANGES_MAX: usize = 1024;
 /// The keys with `low <= key < high`, whether they have a row or not.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct KeyRange {
+    /// The first key within the range.
     pub low: Bytes,
+    /// The first key after the range.
     pub high: Bytes,
 }
 
@@ -76,10 +78,12 @@ impl ReadSet {
         Self(ranges)
     }
 
+    /// Returns the ranges in ascending order, at most [`READ_RANGES_MAX`] of them.
     pub fn ranges(&self) -> &[KeyRange] {
         &self.0
     }
 
+    /// Returns whether a write to this key may change the result of the query.
     pub fn contains(&self, key: &[u8]) -> bool {
         let at = self.0.partition_point(|range| range.high <= key);
         self.0.get(at).is_some_and(|range| range.low <= key)
@@ -89,6 +93,7 @@ impl ReadSet {
 /// All that the result of a query depends on, besides its arguments and the module's code.
 #[derive(Debug, Clone, Default)]
 pub struct Reads {
+    /// The keys that it has looked up or scanned, including those without a row.
     pub keys: ReadSet,
     /// True if the query could see who has called it. Otherwise all callers get the same result.
     pub has_caller: bool,
@@ -112,10 +117,12 @@ impl ReadRecorder {
         }
     }
 
+    /// Records that the query could see its caller, so other callers cannot share the result.
     pub fn note_caller(&self) {
         self.0.lock().1.has_caller = !is_unrecorded("caller");
     }
 
+    /// Records that the query has asked about users, roles or privileges.
     pub fn note_accounts(&self) {
         self.0.lock().1.has_accounts = !is_unrecorded("accounts");
     }
@@ -135,7 +142,9 @@ impl ReadRecorder {
 
 /// A view that tells a recorder of each read.
 pub struct RecordingView {
+    /// The view that answers the reads.
     pub view: Arc<dyn View>,
+    /// Gets the key of each lookup, and the range that each page of a scan covers.
     pub recorder: Arc<ReadRecorder>,
 }
 

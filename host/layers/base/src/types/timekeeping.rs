@@ -28,9 +28,19 @@ pub const AHEAD_US_MIN: u64 = MINUTE_US;
 pub enum ClockCommand {
     /// Begins a pause. The leader logs it before the time of a leap, or when it finds the state
     /// ahead. `age_us` is the last time that can be trusted.
-    Pause { age_us: u64, is_leap: bool },
+    Pause {
+        /// The last time that can be trusted, in microseconds since 1970.
+        age_us: u64,
+        /// True if the time leaps here, false if the leader has found the state ahead.
+        is_leap: bool,
+    },
     /// Shortens the pause that began at `since`, because time has run.
-    CountDown { since: Lsn, left_us: u64 },
+    CountDown {
+        /// The LSN that identifies the pause, as in [`Pause::since`].
+        since: Lsn,
+        /// The running time that remains until the pause ends, in microseconds.
+        left_us: u64,
+    },
     /// Ends the pause: `ALTER SYSTEM CONFIRM CLOCK`.
     Confirm,
     /// Sets the time of the state back to that of the entry: `ALTER SYSTEM RESET CLOCK`.
@@ -49,8 +59,11 @@ codec!(enum ClockCommand {
 /// The row with all that leaps and resets have left.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Timekeeping {
+    /// The current pause. `None` while things are deleted by age as usual.
     pub pause: Option<Pause>,
+    /// The latest `ALTER SYSTEM RESET CLOCK`. `None` if there has been none.
     pub last_reset: Option<Reset>,
+    /// The walk over the jobs that is under way, if any.
     pub review: Option<JobReview>,
 }
 versioned!(struct Timekeeping { 1 = { pause, last_reset, review } });
@@ -89,8 +102,11 @@ codec!(struct Pause { since, is_leap, age_us, left_us });
 /// A step of the state's time backwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reset {
+    /// The entry with the [`ClockCommand::Reset`].
     pub lsn: Lsn,
+    /// The time of the state before the step, in microseconds since 1970.
     pub from_us: u64,
+    /// The time of the state after the step, in microseconds since 1970.
     pub to_us: u64,
 }
 codec!(struct Reset { lsn, from_us, to_us });
@@ -108,6 +124,7 @@ codec!(struct JobReview { next, shift });
 /// The change of due times that follows a reset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shift {
+    /// The step backwards, whose length is taken off the due times.
     pub reset: Reset,
     /// The pause that the reset has ended.
     pub pause: Option<Pause>,

@@ -24,16 +24,22 @@ pub const BATCH_CALLS_MAX: usize = 1000;
 /// An active module with its interface.
 #[derive(Debug, Clone)]
 pub struct Application {
+    /// The name that the module declares, without its version.
     pub name: String,
+    /// The version that is active, as the module declares it.
     pub version: String,
+    /// The calls, types and live topics that the module offers.
     pub api: Arc<Api>,
 }
 
 /// An active module, as one caller sees it.
 #[derive(Debug, Clone)]
 pub struct ActiveModule {
+    /// The module's own account of itself, with its name and version.
     pub description: Description,
+    /// The interface for applications. `None` if the module declares none.
     pub api: Option<Arc<Api>>,
+    /// Identifies the code of the active version.
     pub digest: ModuleDigest,
     /// False for the default module.
     pub is_beside: bool,

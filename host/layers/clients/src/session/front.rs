@@ -34,6 +34,7 @@ pub struct Front {
 }
 
 impl Front {
+    /// Takes the proxies and the public path from `config`. Paths in `kept` stay as they are.
     pub fn new(config: &Config, port: Port, kept: Vec<String>) -> Self {
         let path = config.public_url(port).map(|url| url.path().trim_end_matches('/').to_owned());
         Self { proxies: config.proxies(), path: path.unwrap_or_default(), kept }

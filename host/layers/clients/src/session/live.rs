@@ -23,6 +23,7 @@ pub(crate) const ERROR_EVENT: &str = "quorate.error";
 
 /// An event, ready to be sent to any number of followers.
 pub struct LiveEvent {
+    /// The position after the event, which clients get as its id.
     pub position: EventPosition,
     topic: String,
     audience: Audience,
@@ -56,6 +57,7 @@ impl LiveEvent {
 
 /// The next events of a module, for any user. It may be empty.
 pub struct LiveBatch {
+    /// In the order of the log. Each follower still filters them by topic and audience.
     pub events: Vec<Arc<LiveEvent>>,
     /// The position after the batch, if the client should get it as a sign of life.
     pub heartbeat: Option<EventPosition>,

@@ -27,17 +27,29 @@ tokio::task_local! {
 /// A part of the time of a request. `docs/operate/monitor.md` describes each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TimedStage {
+    /// Checking the password or token.
     Login,
+    /// Receiving the body at `rest_port`.
     Receive,
+    /// Waiting until this frontend's state is recent enough.
     Barrier,
+    /// Running the module, or waiting for a thread to run it.
     Evaluate,
+    /// Reading a module's external files.
     ReadFiles,
+    /// Waiting for the advisory lock of an object.
     Turn,
+    /// Writing a module's external files.
     WriteFiles,
+    /// Waiting because the user or module has used up its quota of processor time.
     Admit,
+    /// Replicating the command and getting its result.
     Propose,
+    /// Waiting until this frontend has applied the command.
     Apply,
+    /// Sending new files to other frontends, and building the answer.
     Finish,
+    /// Computing the rows of a `SELECT` or `SHOW`.
     Query,
     /// All time outside of the other stages. Must be the last variant.
     Other,

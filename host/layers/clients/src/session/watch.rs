@@ -35,19 +35,27 @@ pub(crate) const WATCH_PATH: &str = "/watch.json";
 pub struct LiveQuery {
     /// Equal for equal queries, however a client has formatted their arguments.
     pub digest: blake3::Hash,
+    /// The call or statement that runs again when its result may have changed.
     pub kind: QueryKind,
 }
 
+/// The work that gives a live query its result.
 pub enum QueryKind {
     /// A query of the service.
     Call(Call),
     /// A `SELECT` from the tables of the service. Its result is a digest of the rows, which tells
     /// the console when to read them again.
-    Select { scope: Box<Scope>, sql: String },
+    Select {
+        /// The scope of the client's session, in which the statement's names are resolved.
+        scope: Box<Scope>,
+        /// The text of the statement, as the console has sent it.
+        sql: String,
+    },
 }
 
 /// The results of all queries of a stream in one state.
 pub struct LiveResults {
+    /// The place in the history at which all these results hold.
     pub position: EventPosition,
     /// In the order of the queries.
     pub results: Vec<LiveResult>,

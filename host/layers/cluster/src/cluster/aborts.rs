@@ -28,6 +28,7 @@ pub struct Aborts {
 }
 
 impl Aborts {
+    /// Creates a handle that reads entries from `log`. Only its clones wait for its decisions.
     pub fn new(health: Health, log: Log) -> Self {
         Self { health, log, deciding: Arc::default() }
     }

@@ -67,6 +67,7 @@ struct Receiver {
 }
 
 impl Copies {
+    /// Creates the sender and receiver for `documents`, as yet without connections.
     pub fn new(cluster: Cluster, documents: Documents) -> Self {
         Self { cluster, documents, receivers: Arc::default(), search: Arc::default() }
     }

@@ -22,6 +22,7 @@ pub struct AnsweredCommand {
 }
 
 impl AnsweredCommand {
+    /// Identifies a command by its entry and a hash of the user's id, the payload and the reply.
     pub fn new(lsn: Lsn, user: u64, payload: &[u8], reply: &[u8]) -> Self {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&user.to_le_bytes()).update(payload).update(reply);

@@ -31,6 +31,7 @@ codec!(struct Hold { attempt, term });
 /// The command that this frontend cannot get past.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Blocked {
+    /// Its place in the log. All commands after it have to wait.
     pub command: CommandPosition,
     /// The number of aborts that the entry had.
     pub aborts: u32,

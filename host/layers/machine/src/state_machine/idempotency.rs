@@ -44,7 +44,9 @@ const CLIENTS_BY_AGE: u8 = 7;
 pub struct KeptAnswer {
     /// The hash of the request.
     pub request: [u8; 32],
+    /// The entry in which the request first ran.
     pub lsn: Lsn,
+    /// The outcome that a repeated request gets, without running again.
     pub outcome: Outcome,
 }
 versioned!(struct KeptAnswer { 1 = { request, lsn, outcome } });
@@ -52,6 +54,7 @@ versioned!(struct KeptAnswer { 1 = { request, lsn, outcome } });
 /// The record that a state has of a key that was used.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UsedKey {
+    /// The first answer is still kept, so a repeated request can get it.
     Answered(KeptAnswer),
     /// The key lies below the floor of its client, so the answer is gone.
     Released,

@@ -45,6 +45,7 @@ const REFUSED_CHANGES_MAX: usize = 20;
 /// A difference between the stored rows and the version that is to read them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowChange {
+    /// Decides whether the activation goes ahead, needs the token, or is refused.
     pub weight: Weight,
     /// The difference, for people.
     pub text: String,
@@ -53,6 +54,7 @@ pub struct RowChange {
 /// The meaning of a change for an activation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Weight {
+    /// The version reads all stored values correctly, and needs no token.
     Harmless,
     /// The host does not know the layout, and has seen no change of it.
     NotChecked,

@@ -38,11 +38,13 @@ impl LiveResult {
         Some(Self::new(json))
     }
 
+    /// Returns the result for an error, with its HTTP status. Shortens a message beyond 4 KiB.
     pub fn of_failure(status: u16, failure: Failure) -> Self {
         let json = failure_json(&shortened(failure));
         Self::new(format!("{{\"status\":{status},{}", &json[1..]).into_bytes())
     }
 
+    /// Returns the length of the result's JSON.
     pub fn bytes(&self) -> usize {
         self.json.len()
     }

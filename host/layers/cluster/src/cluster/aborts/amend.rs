@@ -37,6 +37,7 @@ pub struct Amender {
 }
 
 impl Amender {
+    /// Creates an amender that does nothing until [`run`](Self::run) is awaited.
     pub fn new(aborts: Aborts) -> Self {
         Self { aborts, unsearched: 0, settled_term: 0, missed_decision: None }
     }

@@ -31,7 +31,9 @@ const SILENCES_MAX: u32 = 3;
 
 /// A frontend that is to lose its vote.
 pub struct Leaver {
+    /// Its id in the membership of Raft.
     pub node: NodeId,
+    /// The address from the registry or, if it was found among the voters, from the membership.
     pub address: Address,
 }
 

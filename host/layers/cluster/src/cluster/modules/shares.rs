@@ -101,6 +101,7 @@ impl ModuleLoad {
 /// The size of a command, as far as it is known before the command runs.
 #[derive(Debug, Clone, Copy)]
 pub struct CommandSize {
+    /// The length of the payload, which counts against the share of the module.
     pub bytes: u64,
     /// The number of calls, which is 1 unless the command is a batch.
     pub calls: u64,

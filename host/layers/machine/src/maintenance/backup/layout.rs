@@ -79,8 +79,11 @@ impl ArchiveManifest {
 
 /// A part of one file of the snapshot.
 pub struct Chunk {
+    /// The index of the file among those of the manifest, from 0.
     pub file: u64,
+    /// The number of the file's bytes that come before this part.
     pub offset: u64,
+    /// The contents of the file from `offset` on, as far as this block has them.
     pub bytes: Bytes,
 }
 codec!(struct Chunk { file, offset, bytes });

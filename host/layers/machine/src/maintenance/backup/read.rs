@@ -70,7 +70,12 @@ pub enum Part<'a> {
     Manifest(&'a ArchiveManifest),
     /// The next bytes of a file of the snapshot. The checksum of the whole file is checked only
     /// when its last byte has been read.
-    Chunk { file: usize, bytes: &'a [u8] },
+    Chunk {
+        /// The index of the file among those of the manifest, from 0.
+        file: usize,
+        /// The contents that directly follow the file's previous chunk.
+        bytes: &'a [u8],
+    },
     /// The next entries of the log.
     Entries(Vec<Entry>),
 }
@@ -79,8 +84,11 @@ pub enum Part<'a> {
 pub struct Layout {
     /// True for the backups of release df14fc4, which have the same version and the same blocks.
     pub is_earlier: bool,
+    /// Decodes the first block, which describes the backup.
     pub manifest: fn(&Bytes) -> Result<ArchiveManifest, DecodeError>,
+    /// Decodes a block with a part of a file of the snapshot.
     pub chunk: fn(&Bytes) -> Result<Chunk, DecodeError>,
+    /// Decodes a block with consecutive entries of the log.
     pub entries: fn(&Bytes) -> Result<Vec<Entry>, DecodeError>,
 }
 

@@ -15,8 +15,11 @@ use crate::types::{EventPosition, Lsn, ViewError};
 pub struct RecordedEvent {
     /// The position after the event.
     pub position: EventPosition,
+    /// The module's live topic. Clients get it as the name of the event.
     pub topic: String,
+    /// The accounts that may receive the event.
     pub audience: Audience,
+    /// The data of the event, as the module has written it. It may contain line ends.
     pub json: Bytes,
 }
 
