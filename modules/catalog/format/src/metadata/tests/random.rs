@@ -103,7 +103,8 @@ proptest! {
                 }
                 if let Ok(commit) = Commit::parse(bytes) {
                     let table = Table::parse(&document).unwrap();
-                    let _ = (commit.create(LOCATION, UUID, NOW, Default::default()), commit.change(&table, "", NOW));
+                    let _ = commit.create(LOCATION, UUID, NOW, Default::default());
+                    let _ = commit.change(&table, "", NOW);
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use quorate_guest::errors;
 
-use super::{column, metadata, on_dev, with_branch};
+use super::{column, grow, metadata, on_dev, with_branch};
 use crate::iceberg::client::{Client, ORDERS};
 
 /// Returns a client whose session is in `lake@name`, with the alias. `lake` has the tag `before`.
@@ -47,14 +47,16 @@ fn a_full_name_changes_the_branch_and_not_main() {
 #[test]
 fn a_rollback_and_the_removal_of_a_property_change_the_branch_and_not_main() {
     let mut client = aliased("dev");
+    grow(&mut client, ORDERS, 3);
+    grow(&mut client, &on_dev(ORDERS), 1003);
     let main = metadata(&mut client, ORDERS);
     client.run_as_root(&[
         "ALTER TABLE lake.shop.orders SET ('a' = 'b')",
         "ALTER TABLE lake.shop.orders UNSET TBLPROPERTIES ('a')",
-        "ALTER TABLE lake.shop.orders EXECUTE rollback_to_snapshot(1)",
+        "ALTER TABLE lake.shop.orders EXECUTE rollback_to_snapshot(2)",
     ]);
     let branch = metadata(&mut client, &on_dev(ORDERS));
-    assert_eq!(branch["current-snapshot-id"], 1);
+    assert_eq!(branch["current-snapshot-id"], 2);
     assert!(branch["properties"]["a"].is_null());
     assert_eq!(metadata(&mut client, ORDERS), main);
 }
