@@ -7,7 +7,6 @@ from quorate.errors import SYNTAX, QuorateError
 # After a version, it also demands that main has not changed the rows of a merged table.
 SAME_ROWS = "+rows"
 FORM = re.compile(rf"[0-9]+\.[0-9]+({re.escape(SAME_ROWS)})?")
-BYTE_ORDER_MARK = "\ufeff"
 
 
 def tidied(version: object) -> str:
@@ -15,7 +14,7 @@ def tidied(version: object) -> str:
     if not isinstance(version, str):
         why = "a number loses digits, so pass the version as text"
         raise QuorateError(f"the version {version!r} is a {type(version).__name__}; {why}", SYNTAX)
-    text = version.removeprefix(BYTE_ORDER_MARK).strip()
+    text = version.strip()
     if not FORM.fullmatch(text):
         cure = "give one such as '4711.3', from the gate"
         raise QuorateError(f"{text!r} is no version of a branch; {cure}", SYNTAX)

@@ -102,13 +102,13 @@ fn sql_runs_scripts_and_prints_each_format() {
         let ended = command.stdin(File::open(&script).expect("the file exists")).output();
         ended.expect("the program starts")
     };
-    let wide: Vec<_> = text.replace('\n', "").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide: Vec<_> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for ended in [run(text.as_bytes()), run(&wide)] {
         assert_eq!(ended.status.code(), Some(1), "{ended:?}");
         assert!(ended.stdout.ends_with(b"\nd: shop\n"), "{ended:?}");
         assert!(ended.stderr.starts_with(b"quorate: line 5: ERROR"), "{ended:?}");
     }
-    let ended = run(b"SELECT 1; -- caf\xe9\nSELECT 'caf\xe9';");
+    let ended = run(b"SELECT 1; -- cafe\nSELECT 'caf\xe9';");
     assert!(ended.stderr.starts_with(b"quorate: no statement was run: line 2"), "{ended:?}");
     assert_eq!((ended.status.code(), ended.stdout.len()), (Some(1), 0));
 }

@@ -78,7 +78,7 @@ fn data_under_a_misread_name_gets_no_empty_cluster_beside_it() {
         ("meta_dir = data", "data # a remark that is gone"),
         ("meta_dir = 'data'", "'data'"),
         ("META_DIR = data", "meta"),
-        ("# ours\rmeta_dir = data\r", "meta"),
+        ("meta_dir = data", "da\u{200b}ta"),
         ("meta_dir = ~/data", "~/data"),
     ] {
         let dir = crate::folder();
@@ -92,6 +92,25 @@ fn data_under_a_misread_name_gets_no_empty_cluster_beside_it() {
             .expect(2, &["fe.conf:", "earlier release", "move"]);
         assert!(!dir.path().join("data").exists());
     }
+}
+
+#[test]
+fn a_file_that_could_lose_its_meta_dir_is_refused_with_its_cause() {
+    let dir = crate::folder();
+    let refusal = |content: &[u8]| {
+        let conf = write(dir.path(), "fe.conf", content);
+        let mut doctor = Command::new(binary());
+        Ended::of(doctor.args(["doctor", "--conf", &conf]).current_dir(dir.path()))
+    };
+    let unmarked: Vec<_> = "meta_dir = data".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    refusal(&unmarked).expect(2, &["fe.conf: line 1", "UTF-16 without a byte order mark"]);
+    refusal("meta_dir = “data”".as_bytes()).expect(2, &["fe.conf: line 1", "curly quotes"]);
+    refusal("\nmeta_dir = data\u{200b}".as_bytes()).expect(2, &["fe.conf: line 2", "U+200B"]);
+
+    fs::create_dir(dir.path().join("meta")).expect("a test may create folders");
+    write(&dir.path().join("meta"), "identity", "");
+    refusal(b"# ours\rmeta_dir = data\r")
+        .expect(2, &["line 1 has a CR", "earlier release", "move"]);
 }
 
 #[test]

@@ -106,7 +106,9 @@ def test_a_version_may_pass_through_a_file_but_not_through_a_number(lake, db, na
         lake.open_branch(db, version=f'"{version}"')
     assert f'"{version};"' in typed(lake, f"merge {db} --if-version {version};")[2]
     assert typed(lake, f"merge {db} --dry-run --if-version", f"{version}\r\n")[0] == 0
-    with lake.open_branch(db, version=f"\ufeff{version}\n"):
+    with pytest.raises(QuorateError, match=r"ufeff.* is no version"):
+        lake.open_branch(db, version=f"\ufeff{version}")
+    with lake.open_branch(db, version=f"{version}\n"):
         pass
     assert (numbers(lake, name), db in lake.branches()) == ([1, 2], False)
 

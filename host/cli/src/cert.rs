@@ -159,7 +159,7 @@ fn read_ca(dir: &Path) -> anyhow::Result<Issued> {
     let read = |name: &str| {
         let path = dir.join(name);
         let advice = "make a CA with `quorate cert create-ca`, or name its directory with --dir";
-        fs::read_to_string(&path)
+        quorate::config::encoding::read(&path)
             .with_context(|| format!("cannot read {}: {advice}", path.display()))
     };
     Ok(Issued { certificate: read(CA)?, key: read(CA_KEY)? })

@@ -9,7 +9,6 @@ use std::{fs, io};
 use quorate::config::{Config, ConfigError};
 use quorate::server::{RequiredAction, StartError};
 use rustix::io::Errno;
-use rustls::pki_types::pem;
 
 use crate::{Exit, exit};
 
@@ -63,10 +62,8 @@ pub fn after_log_error(error: anyhow::Error, config: &Config) -> Exit {
 /// Returns the exit of a start that cannot use the files of its worker. A file that cannot be read
 /// may come later, but a wrong line stays wrong.
 pub fn after_worker_error(error: anyhow::Error, config: &Config) -> Exit {
-    let is_unread = error.chain().any(|cause| {
-        cause.is::<io::Error>()
-            || matches!(cause.downcast_ref::<pem::Error>(), Some(pem::Error::Io(_)))
-    });
+    let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
+    let is_unread = causes.any(|cause| cause.kind() != io::ErrorKind::InvalidData);
     judge(error, is_unread && config.has_run_with(&["lake_engines_file", "lake_webhooks_file"]))
 }
 

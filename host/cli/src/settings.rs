@@ -1,8 +1,9 @@
 //! The settings of a frontend, from a file, the environment and the command line.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use clap::Args;
 use quorate::config::reader::{self, Entry};
 use quorate::config::{self, Setting, Settings};
@@ -33,7 +34,7 @@ impl Source {
         let (mut warnings, mut unexplained) = (Vec::new(), variables().collect::<Vec<_>>());
         if let Some(path) = &self.conf {
             let name = path.display().to_string();
-            let text = reader::read(path).with_context(|| format!("cannot read {name}"))?;
+            let text = self.text(path)?;
             let (mut set, unknown) = config::parse(&name, &text)?;
             warnings = unknown;
             // A variable that the file uses may have any name.
@@ -69,6 +70,23 @@ impl Source {
                 named.or_else(|| self.earlier_meta_dir()).filter(runs).ok_or(error)
             }
         }
+    }
+
+    /// Returns the text of the file. Mending a refused file can change its `meta_dir`, so the error
+    /// names the folder that has the data.
+    fn text(&self, file: &Path) -> anyhow::Result<String> {
+        let text = reader::read(file);
+        if let Err(error) = &text
+            && error.kind() == ErrorKind::InvalidData
+            && let Some(folder) = self.earlier_meta_dir()
+        {
+            bail!(
+                "cannot read {}: {error}. An earlier release has put data into {folder:?}: let \
+                 meta_dir name that folder, or move it",
+                file.display()
+            );
+        }
+        text.with_context(|| format!("cannot read {}", file.display()))
     }
 
     /// Returns the settings of the variables and options.

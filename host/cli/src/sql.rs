@@ -91,8 +91,7 @@ impl Session {
     async fn run_input(&mut self) -> anyhow::Result<()> {
         self.check_file().await?;
         let (is_typed, mut plan) = (stdin().is_terminal(), Plan::default());
-        let mut input =
-            Input::new(BufReader::new(stdin()), is_typed).context("cannot read the script")?;
+        let mut input = Input::new(BufReader::new(stdin()), is_typed);
         if is_typed {
             table::print_error(
                 "End statements with ; or \\G, and the session with exit or Ctrl-D.",
@@ -129,7 +128,7 @@ impl Session {
             return Ok(());
         }
         let start = file.stream_position()?;
-        let mut input = Input::new(BufReader::new(&file), false)?;
+        let mut input = Input::new(BufReader::new(&file), false);
         let (mut plan, mut module) = (Plan::default(), self.module.clone());
         while let Some(line) = input.next_line().context("no statement was run")? {
             for statement in line.statements {

@@ -8,6 +8,7 @@ use std::path::Path;
 use quorate_wire::Description;
 
 use super::{mounts, root_password};
+use crate::config::encoding;
 use crate::config::reader::{self, Entry};
 use crate::config::secrets::shown_path;
 use crate::config::{Config, ConfigError, has_data, text};
@@ -52,7 +53,7 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
         let (key, mut checked) = of_key(key, warning.map_or(result, |warning| Ok(vec![warning])));
         if let (Err(error), Some(file)) = (&mut checked, file) {
             // A wrong line stays wrong, but a program that brings a file may set its rights later.
-            error.transient = reader::read(file).is_err() && config.has_run_with(&[key]);
+            error.transient = encoding::read_bytes(file).is_err() && config.has_run_with(&[key]);
         }
         (key, checked)
     };
@@ -100,7 +101,7 @@ pub(super) fn stored_peers(meta_dir: &Path) -> Vec<Address> {
         return others.map(|(_, frontend)| Address::of(frontend)).collect();
     }
 
-    let members = reader::read(&meta_dir.join("members")).unwrap_or_default();
+    let members = encoding::read(&meta_dir.join("members")).unwrap_or_default();
     let other = |(_, entry): (usize, Entry)| match entry {
         Entry::Pair(node, address) if node != own => address.text.parse().ok(),
         _ => None,
@@ -178,7 +179,7 @@ pub fn stored_modules(meta_dir: &Path) -> Option<Vec<Description>> {
 
 /// Returns a value of a text file in the data directory, without taking its lock.
 fn stored(file: &Path, key: &str) -> Option<String> {
-    reader::entries(&reader::read(file).ok()?).into_iter().find_map(|(_, entry)| match entry {
+    reader::entries(&encoding::read(file).ok()?).into_iter().find_map(|(_, entry)| match entry {
         Entry::Pair(name, value) if name == key => Some(value.text),
         _ => None,
     })

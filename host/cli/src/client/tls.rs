@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use hyper_util::rt::TokioIo;
+use quorate::config::encoding;
 use quorate::config::secrets::shown_path;
 use quorate::security::Names;
 use rustls::crypto::aws_lc_rs;
@@ -50,17 +51,23 @@ pub fn config(ca_file: Option<&Path>, certificate: Option<&Path>) -> anyhow::Res
     let Some(file) = certificate else { return Ok(builder.with_no_client_auth()) };
     let key_file = file.with_extension("key");
     // The error could contain a part of the key.
-    let key = PrivateKeyDer::from_pem_file(&key_file).ok();
+    let key =
+        pem(&key_file).ok().and_then(|pem| PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok());
     let key = key.with_context(|| format!("{} contains no private key", key_file.display()))?;
     let wrong = || format!("{} does not fit to its key", file.display());
     builder.with_client_auth_cert(certificates(file)?, key).with_context(wrong)
 }
 
+/// Returns the text of a file in PEM format.
+fn pem(file: &Path) -> io::Result<String> {
+    Ok(encoding::decode_lossy(&std::fs::read(file)?).into_owned())
+}
+
 fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let wrong = || format!("cannot read certificates from {}", shown_path(file));
-    let found = CertificateDer::pem_file_iter(file).with_context(wrong)?;
+    let pem = pem(file).with_context(wrong)?;
     // The error could contain a line of a key in the same file.
-    let found = found.collect::<Result<Vec<_>, _>>().ok();
+    let found = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>().ok();
     let found = found.with_context(|| format!("{}: it is not in PEM format", wrong()))?;
     ensure!(!found.is_empty(), "{} contains no certificate in PEM format", file.display());
     Ok(found)

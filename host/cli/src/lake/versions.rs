@@ -210,7 +210,7 @@ struct Condition {
 impl Condition {
     /// Returns the version without the blanks that a file adds.
     fn version(&self) -> Option<&str> {
-        self.if_version.as_deref().map(|text| text.trim_start_matches('\u{feff}').trim())
+        self.if_version.as_deref().map(str::trim)
     }
 
     fn clause(&self) -> String {

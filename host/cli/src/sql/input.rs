@@ -1,36 +1,40 @@
-//! Reads a script as it arrives, in the encodings and with the line ends that `fe.conf` may have.
+//! Reads a script as it arrives, in the encodings that `fe.conf` may have.
 //!
-//! A CR alone ends lines only before the first LF. In any other script it is a part of its remark,
-//! as for MySQL's clients: a dump may have a name with a CR there, whose rest must never run.
+//! Only an LF ends a remark, as for MySQL's clients: a dump may have a name with a CR there, whose
+//! rest must never run. Strings and names may have any character.
 
 use std::io::{self, BufRead};
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
+use quorate::config::encoding;
 use quorate_sql::limits::TEXT_BYTES_MAX;
+use quorate_sql::{TokenKind, tokens};
 
 use super::script::{Script, Statement};
 
 /// The lines that end a script.
 const FAREWELLS: [&str; 3] = ["exit", "quit", "\\q"];
-/// A longer line is cut. [`Script::push`] still refuses it.
-const LINE_UNITS_MAX: usize = 2 * TEXT_BYTES_MAX;
-const LF: u16 = b'\n' as u16;
-const CR: u16 = b'\r' as u16;
 
 /// A script that is being read.
 pub struct Input<R> {
-    bytes: io::Bytes<io::Chain<io::Cursor<Vec<u8>>, R>>,
-    /// Joins two bytes of UTF-16. `None` for UTF-8.
-    wide: Option<fn([u8; 2]) -> u16>,
-    /// The first code unit of the next line, if it was read already.
-    ahead: Option<u16>,
+    source: R,
+    /// The reader of `encoding_rs_io` would replace invalid bytes without saying so.
+    decoder: Decoder,
+    /// The text that is decoded, and belongs to no line yet.
+    ahead: String,
+    /// The reason why no more text follows `ahead`.
+    end: Option<End>,
     is_typed: bool,
-    has_lf: bool,
-    /// True if a CR alone has ended a line.
-    has_cr: bool,
     has_ended: bool,
-    lines_ended: usize,
+    lines_read: usize,
     script: Script,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    OfSource,
+    InvalidBytes,
 }
 
 /// The statements that a line completes.
@@ -42,28 +46,17 @@ pub struct Line {
 }
 
 impl<R: BufRead> Input<R> {
-    /// Finds the encoding from the first two bytes. A terminal always sends UTF-8.
-    pub fn new(mut source: R, is_typed: bool) -> io::Result<Self> {
-        use io::Read;
-        let mut first = Vec::new();
-        source.by_ref().take(if is_typed { 0 } else { 2 }).read_to_end(&mut first)?;
-        let wide: Option<fn([u8; 2]) -> u16> = match first[..] {
-            [0xff, 0xfe] | [1..=0x7f, 0] => Some(u16::from_le_bytes),
-            [0xfe, 0xff] | [0, 1..=0x7f] => Some(u16::from_be_bytes),
-            _ => None,
-        };
-        let (bytes, script) = (io::Cursor::new(first).chain(source).bytes(), Script::default());
-        Ok(Self {
-            bytes,
-            wide,
-            ahead: None,
+    pub fn new(source: R, is_typed: bool) -> Self {
+        Self {
+            source,
+            decoder: UTF_8.new_decoder(),
+            ahead: String::new(),
+            end: None,
             is_typed,
-            has_lf: false,
-            has_cr: false,
             has_ended: false,
-            lines_ended: 0,
-            script,
-        })
+            lines_read: 0,
+            script: Script::default(),
+        }
     }
 
     /// Returns the prompt for the next line.
@@ -80,41 +73,35 @@ impl<R: BufRead> Input<R> {
         if self.has_ended {
             return Ok(None);
         }
-        let number = self.lines_ended + 1;
-        let (text, is_valid) = self.text().with_context(|| format!("cannot read line {number}"))?;
-        if text.is_empty() {
-            self.has_ended = true;
-            let statements = self.script.finish().into_iter().collect();
-            return Ok(Some(Line { number, statements, hides_text: false }));
+        self.lines_read += 1;
+        let number = self.lines_read;
+        let text = self.text().with_context(|| format!("cannot read line {number}"))?;
+        // The first line shows how the file was saved.
+        if number == 1 {
+            encoding::check_line(number, text.trim_end())?;
         }
-        // Files can be joined, and some editors end a file with Ctrl-Z.
-        let mut text = text.trim_start_matches('\u{feff}').trim_end_matches('\u{1a}').to_owned();
-        if text.trim() == "\u{1a}" && self.script.is_empty() {
-            text.clear();
+        if !text.ends_with('\n') && self.end == Some(End::InvalidBytes) {
+            return Err(encoding::invalid_bytes(number).into());
         }
+
         let word = text.trim().trim_end_matches(';').to_ascii_lowercase();
         if FAREWELLS.contains(&word.as_str()) && self.script.is_empty() {
             return Ok(None);
         }
-        ensure!(
-            is_valid || !self.script.has_outside_remarks(&text, char::REPLACEMENT_CHARACTER),
-            "line {number} has bytes that are not UTF-8 outside a remark; save the file as UTF-8"
-        );
-        if text.ends_with('\r') && self.script.ends_in_remark(&text) {
-            text.push('\n');
-        }
         let before_cr = text.trim_end().rsplit_once('\r');
         let hides_text = before_cr.is_some_and(|(before, _)| self.script.ends_in_remark(before));
-        ensure!(
-            !(hides_text && self.has_cr),
-            "line {number}: lines end with CR, but after an LF no CR ends a remark; save the file \
-             with LF"
-        );
-        if self.continues_name(&text)? {
+        let statements = if text.is_empty() {
+            self.has_ended = true;
+            self.script.finish().into_iter().collect()
+        } else if self.continues_name(&text)? {
             self.script.hold(&text);
-            return Ok(Some(Line { number, statements: Vec::new(), hides_text }));
+            Vec::new()
+        } else {
+            self.script.push(&text).with_context(|| format!("line {number}"))?
+        };
+        if !self.is_typed {
+            statements.iter().try_for_each(|statement| check_words(number, &statement.text))?;
         }
-        let statements = self.script.push(&text).with_context(|| format!("line {number}"))?;
         Ok(Some(Line { number, statements, hides_text }))
     }
 
@@ -127,43 +114,64 @@ impl<R: BufRead> Input<R> {
         if ends_with_dot || self.is_typed {
             return Ok(ends_with_dot);
         }
-        while self.ahead.is_none_or(|unit| b" \t".map(u16::from).contains(&unit)) {
-            self.ahead = self.unit()?;
-            if self.ahead.is_none() {
-                break;
+        loop {
+            self.ahead = self.ahead.trim_start_matches([' ', '\t']).to_owned();
+            if !self.ahead.is_empty() || self.end.is_some() {
+                return Ok(self.ahead.starts_with('.'));
             }
+            self.decode_more()?;
         }
-        Ok(self.ahead == Some(b'.'.into()))
     }
 
-    /// Returns the next line with its end, or an empty text at the end of the input. The flag is
-    /// false if the text has U+FFFD in the place of wrong bytes.
-    fn text(&mut self) -> io::Result<(String, bool)> {
-        let mut units = Vec::from_iter(self.ahead.take());
-        while units.last() != Some(&LF) && units.len() < LINE_UNITS_MAX {
-            let Some(unit) = self.unit()? else { break };
-            if !self.has_lf && units.last() == Some(&CR) && unit != CR && unit != LF {
-                self.ahead = Some(unit);
-                self.has_cr = true;
-                break;
+    /// Returns the next line with its end, or an empty text at the end of the input. A line that is
+    /// too long is cut, and [`Script::push`] refuses it.
+    fn text(&mut self) -> io::Result<String> {
+        let mut line = String::new();
+        loop {
+            let length = self.ahead.find('\n').map_or(self.ahead.len(), |at| at + 1);
+            line.push_str(self.ahead.drain(..length).as_str());
+            if line.ends_with('\n') || line.len() > TEXT_BYTES_MAX || self.end.is_some() {
+                return Ok(line);
             }
-            units.push(unit);
+            self.decode_more()?;
         }
-        self.has_lf |= units.last() == Some(&LF);
-        self.lines_ended += units.iter().rev().take_while(|unit| **unit == CR).count().max(1);
-        if self.wide.is_some() {
-            return Ok((String::from_utf16_lossy(&units), String::from_utf16(&units).is_ok()));
-        }
-        let bytes: Vec<_> = units.iter().map(|unit| unit.to_le_bytes()[0]).collect();
-        Ok((String::from_utf8_lossy(&bytes).into_owned(), std::str::from_utf8(&bytes).is_ok()))
     }
 
-    fn unit(&mut self) -> io::Result<Option<u16>> {
-        let Some(first) = self.bytes.next().transpose()? else { return Ok(None) };
-        let Some(join) = self.wide else { return Ok(Some(first.into())) };
-        let cut = || io::Error::other("it ends within a character of UTF-16; save it as UTF-8");
-        Ok(Some(join([first, self.bytes.next().transpose()?.ok_or_else(cut)?])))
+    /// Waits for bytes, and adds their text to `ahead`.
+    fn decode_more(&mut self) -> io::Result<()> {
+        let bytes = self.source.fill_buf()?;
+        let is_last = bytes.is_empty();
+        let room = self.decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+        self.ahead.reserve(room.expect("a buffer is far smaller than the address space"));
+        let (result, read) =
+            self.decoder.decode_to_string_without_replacement(bytes, &mut self.ahead, is_last);
+        self.source.consume(read);
+        self.end = match result {
+            DecoderResult::Malformed(..) => Some(End::InvalidBytes),
+            _ => is_last.then_some(End::OfSource),
+        };
+        Ok(())
     }
+}
+
+/// Refuses a statement that ends in line `number` and has something that saving has left behind,
+/// such as Ctrl-Z or the byte order mark of a joined file. A module could take it for data.
+fn check_words(number: usize, statement: &str) -> io::Result<()> {
+    let is_stray = |c: char| c.is_control() && !c.is_whitespace() || c == '\u{feff}';
+    if !statement.contains(is_stray) {
+        return Ok(());
+    }
+    let all = tokens(statement).unwrap_or_default();
+    let bare = all.iter().filter(|it| !matches!(it.kind, TokenKind::String | TokenKind::Quoted));
+    let Some(stray) = bare.flat_map(|token| token.text.chars()).find(|c| is_stray(*c)) else {
+        return Ok(());
+    };
+    let fault = format!(
+        "ends a statement with the invisible character U+{:04X} outside of quotes; remove it, or \
+         save the file as UTF-8",
+        u32::from(stray)
+    );
+    Err(encoding::refusal(number, &fault))
 }
 
 #[cfg(test)]
@@ -173,7 +181,7 @@ mod tests {
 
     /// Returns the statements with their lines. The bytes arrive one by one.
     fn read(bytes: &[u8]) -> anyhow::Result<Vec<String>> {
-        let mut input = Input::new(io::BufReader::with_capacity(1, bytes), false)?;
+        let mut input = Input::new(io::BufReader::with_capacity(1, bytes), false);
         let mut found = Vec::new();
         while let Some(Line { number, statements, hides_text }) = input.next_line()? {
             found.extend(hides_text.then(|| format!("{number} hides")));
@@ -186,40 +194,56 @@ mod tests {
         Ok(found)
     }
 
+    fn utf16(text: &str, split: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(split).collect()
+    }
+
     #[test]
     fn each_encoding_and_line_end_gives_the_same_statements() {
-        for (mark, end) in [("", "\n"), ("\u{feff}", "\r\n"), ("", "\r"), ("\u{feff}", "\r\r\n")] {
-            let text = format!("{mark}-- it's\n\na 'č上😀\u{fffd}'; # b;\nc '--\nd';\n\u{1a}");
-            let text = text.replace('\n', end);
-            let wide = |split: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(split).collect();
-            let all: [Vec<u8>; 3] =
-                [text.clone().into_bytes(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)];
-            for bytes in all {
-                let wanted = ["3: a 'č上😀\u{fffd}'".to_owned(), format!("5: c '--{end}d'")];
+        let string = "'č上😀\u{fffd}\0\u{1a}\u{feff}'";
+        for end in ["\n", "\r\n", "\r\r\n"] {
+            let text = format!("-- it's\n\na {string}; # b;\nc '--\nd';\n").replace('\n', end);
+            let marked = format!("\u{feff}{text}");
+            for bytes in [
+                text.into_bytes(),
+                marked.clone().into_bytes(),
+                utf16(&marked, u16::to_le_bytes),
+                utf16(&marked, u16::to_be_bytes),
+            ] {
+                let wanted = [format!("3: a {string}"), format!("5: c '--{end}d'")];
                 assert_eq!(read(&bytes).unwrap(), wanted, "{bytes:?}");
             }
         }
     }
 
     #[test]
-    fn only_remarks_may_have_another_encoding() {
-        let found = read(b"-- \xe9\n/* \xe9\n\xe9 */ a 'b\nc'; # \xe9").unwrap();
-        assert_eq!(found, ["4: a 'b\nc'"]);
-        for bytes in [&b"\na '\xe9';"[..], b"a '\n-- \xe9\n';", b"\na\xe9;", b"\n/*! '\xe9'\n*/"] {
-            assert!(read(bytes).unwrap_err().to_string().starts_with("line 2 has bytes"));
+    fn a_script_in_any_other_form_is_refused_with_its_line_and_cause() {
+        for (bytes, line, cause) in [
+            (b"\na '\xe9';".into(), 2, "not UTF-8"),
+            (b"a;\n-- \xe9\nb;".into(), 2, "not UTF-8"),
+            (b"a;\n\xe9".into(), 2, "not UTF-8"),
+            (b"\xff\xfea\0;".into(), 1, "not UTF-8"),
+            (b"\xff\xfe'\0\0\xd8'\0".into(), 1, "not UTF-8"),
+            (utf16("a 'ä';", u16::to_le_bytes), 1, "UTF-16 without"),
+            (utf16("a;", u16::to_be_bytes), 1, "UTF-16 without"),
+            (utf16("\na;", u16::to_le_bytes), 2, "U+0000"),
+            (b"a;\r-- b\rc;\r".into(), 1, "a CR"),
+            (b"a;\rb '\n';\r-- c\rd;\r".into(), 1, "a CR"),
+            ("a;\n\u{feff}b;".into(), 2, "U+FEFF"),
+            (b"a;\r\n\x1a\r\nb;".into(), 3, "U+001A"),
+        ] {
+            let bytes: Vec<u8> = bytes;
+            let error = read(&bytes).unwrap_err().to_string();
+            assert!(error.starts_with(&format!("line {line} ")), "{bytes:?}: {error}");
+            assert!(error.contains(cause), "{bytes:?}: {error}");
         }
-        assert!(read(b"\xff\xfea\0;").is_err());
     }
 
     #[test]
-    fn a_remark_does_not_swallow_the_rest_of_a_script_whose_lines_end_with_cr() {
-        assert!(read(b"a;\rb '\n';\r-- c\rd;\r").is_err());
-        assert_eq!(read(b"a;\rb '\n';\rd;\r").unwrap().len(), 3);
-    }
-
-    #[test]
-    fn a_line_end_may_follow_ctrl_z() {
-        assert_eq!(read(b"a;\r\n\x1a\r\nb;").unwrap(), ["1: a", "3: b"]);
+    fn the_lines_before_invalid_bytes_count_although_they_arrive_together() {
+        let mut input = Input::new(&b"a;\nb '\xe9';"[..], false);
+        assert_eq!(input.next_line().unwrap().unwrap().statements.len(), 1);
+        assert!(input.next_line().is_err());
     }
 
     #[test]

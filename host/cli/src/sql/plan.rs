@@ -42,7 +42,7 @@ mod tests {
     /// Returns the statements that are sent, or the error.
     fn sent(script: &str, is_for_catalog: bool) -> String {
         let read = || {
-            let mut input = Input::new(script.as_bytes(), false)?;
+            let mut input = Input::new(script.as_bytes(), false);
             let (mut plan, mut sent) = (Plan::default(), Vec::new());
             while let Some(line) = input.next_line()? {
                 for statement in line.statements {

@@ -110,18 +110,6 @@ impl Script {
         }
     }
 
-    /// Returns whether the next line may have a character anywhere else than in a remark.
-    pub fn has_outside_remarks(&self, line: &str, wanted: char) -> bool {
-        // A comment, a string or a name may go on in the line after it.
-        let found = ["", "*/", "'", "\"", "`"].iter().find_map(|end| {
-            let text = format!("{}{line}\n{end}", self.rest);
-            let all = tokens(&text).ok()?;
-            let mut new = all.iter().filter(|it| it.start + it.text.len() > self.rest.len());
-            Some(new.any(|it| it.text.contains(wanted)))
-        });
-        found.unwrap_or(true)
-    }
-
     /// Returns whether no statement has begun.
     pub fn is_empty(&self) -> bool {
         tokens(&self.rest).is_ok_and(|all| all.is_empty())

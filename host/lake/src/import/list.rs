@@ -188,6 +188,11 @@ impl Reader<'_> {
     /// Adds the table in a row to the listing, unless it is of another catalog.
     fn row(&mut self, number: usize, cells: &[String]) -> anyhow::Result<()> {
         let Some(layout) = &self.layout else { bail!(no_table(number)) };
+        // Web pages leave these behind. With one, a row would belong to another name or catalog.
+        ensure!(
+            cells.iter().all(|cell| cell.trim_matches('\u{200b}') == cell),
+            "line {number}: a cell begins or ends with U+200B, a blank without width; remove it"
+        );
         // A row with another separator is one cell.
         if let Some(own) = layout.catalog.and_then(|at| cells.get(at)).filter(|it| !has_path(it)) {
             self.catalogs.insert(own.clone());

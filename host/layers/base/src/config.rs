@@ -15,6 +15,7 @@ mod backups;
 mod budget;
 mod dynamic;
 mod earlier;
+pub mod encoding;
 mod environment;
 mod file;
 mod forms;

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
-use quorate::config::reader;
+use quorate::config::encoding;
 use quorate_lake::import::list;
 use quorate_lake::import::listing::Listing;
 
@@ -26,7 +26,7 @@ pub fn read_list(path: &Path, catalog: &str) -> anyhow::Result<Option<Listing>> 
         ensure!(!bytes.starts_with(ZIP), "it is a workbook or an archive; save the list as CSV");
         file.read_to_end(&mut bytes)?;
         ensure!(file.limit() > 0, "it has more than {BYTES_MAX} bytes; split it");
-        list::read(reader::lines(&reader::decode(&bytes)), catalog).map(Some)
+        list::read(encoding::decode(&bytes)?.lines(), catalog).map(Some)
     };
     read().with_context(|| format!("cannot read a catalog from {}", path.display()))
 }

@@ -8,7 +8,7 @@ use quorate::config::reader::{Value, literal};
 /// The names whose values can contain any sign.
 const FREE: [&str; 3] = ["password", "argument", "variable"];
 /// The quotes around a part of a list or title.
-const QUOTES: [char; 7] = ['"', '\'', '`', '“', '”', '‘', '’'];
+const QUOTES: [char; 3] = ['"', '\'', '`'];
 
 /// Returns the value of an environment variable.
 pub type Environment = fn(&str) -> Option<String>;

@@ -1,4 +1,7 @@
 //! Splits a line of CSV, or of a table that a client of SQL has drawn.
+//!
+//! The crate `csv` has one kind of quote and a separator of one byte. It takes no blanks before a
+//! quote, and does not report a quote that stays open.
 
 /// The separators in the order in which they are tried. A blank stands for any run of blanks.
 pub const SEPARATORS: [char; 6] = ['\t', '|', '│', ';', ',', ' '];
@@ -6,8 +9,7 @@ pub const SEPARATORS: [char; 6] = ['\t', '|', '│', ';', ',', ' '];
 /// Returns the cells without their quotes and outer blanks, or `None` if a double quote is not
 /// closed. A name such as `"a"."b"` keeps its quotes.
 pub fn split(line: &str, separator: char) -> Option<Vec<String>> {
-    let is_blank = |c: char| c.is_whitespace() || ['\u{200b}', '\u{feff}'].contains(&c);
-    let is_padding = |c: char| is_blank(c) && (c != separator || c == ' ');
+    let is_padding = |c: char| c.is_whitespace() && (c != separator || c == ' ');
     let is_end = |c: char| c == separator || separator == ' ' && c.is_whitespace();
     let mut rest = line.trim_matches(is_padding);
     if ['|', '│'].contains(&separator) {
@@ -38,7 +40,7 @@ pub fn split(line: &str, separator: char) -> Option<Vec<String>> {
         }
         let next = rest.split_once(is_end);
         cell += next.map_or(rest, |(part, _)| part);
-        cells.push(cell.trim_matches(is_blank).to_owned());
+        cells.push(cell.trim().to_owned());
         let Some((_, after)) = next else { return Some(cells) };
         rest = after;
     }

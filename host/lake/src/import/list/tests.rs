@@ -59,6 +59,7 @@ fn a_line_that_may_mean_a_table_is_never_guessed_or_passed_over() {
         ("db,t,@\ndb,\"u,@", "line 2 has an open quote"),
         ("c,db,t,@,%\nc,u,@,%", "line 2: a column is missing"),
         ("db,k\u{fffd}se,@", "UTF-8"),
+        ("db,t,@\ndb,u\u{200b},@", "line 2: a cell begins or ends with U+200B"),
         ("db,t,@\ndb,ord\0ers,@", "line 2: a name or path has a NUL"),
         ("db.t,@\ndb.orders.,@", "line 2: a name ends with a full stop"),
         ("db,t,@\ndb.,orders,@", "line 2: a name ends with a full stop"),

@@ -6,6 +6,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::encoding::is_visible;
 use super::{ConfigError, Setting, Settings, expand, text};
 
 const KEY: &str = "meta_dir";
@@ -34,16 +35,19 @@ pub fn earlier_meta_dir(
     Some(PathBuf::from(text(&settings, KEY))).filter(|path| has_data(path))
 }
 
-/// Returns a folder with data that has the name of an empty `meta_dir` and a remark. It is left
-/// behind if the operator removes the remark from the file.
+/// Returns a folder with data that has the name of an empty `meta_dir` with a remark or with
+/// invisible characters. It is left behind if the operator removes these from the file.
 pub fn remarked_meta_dir(meta_dir: &Path) -> Option<PathBuf> {
     let meant = std::path::absolute(meta_dir).ok().filter(|path| !has_data(path))?;
     let name = meant.file_name()?.to_str()?;
     let has_remark = |path: &PathBuf| {
-        let rest = path.file_name().and_then(|found| found.to_str()?.strip_prefix(name));
-        rest.is_some_and(|rest| {
-            rest.starts_with(char::is_whitespace) && rest.trim_start().starts_with('#')
-        })
+        let found = path.file_name().unwrap_or_default().to_string_lossy();
+        found.replace(|character| !is_visible(character), "").strip_prefix(name).is_some_and(
+            |rest| {
+                rest.is_empty()
+                    || rest.starts_with(char::is_whitespace) && rest.trim_start().starts_with('#')
+            },
+        )
     };
     let beside = std::fs::read_dir(meant.parent()?).ok()?.flatten().map(|entry| entry.path());
     beside.filter(has_remark).find(|path| has_data(path))

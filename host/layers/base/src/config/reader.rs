@@ -1,9 +1,7 @@
-//! Reads the small files that people write: from bytes to lines, and on to names and values.
+//! Reads the small files that people write: from lines to names and values.
 //!
 //! | form | is read as |
 //! |---|---|
-//! | UTF-8 or UTF-16, with or without a byte order mark | text. Other bytes may be in remarks |
-//! | LF, CR LF, CR | the end of a line |
 //! | `#` or `;` at the start of a line; `#` after a blank | a remark |
 //! | `name = value`, `name: value`, `export name=value` | a pair |
 //! | `"value"`, `'value'` | everything between the quotes; there are no escapes |
@@ -11,18 +9,18 @@
 //! | `[title]` | the start of a section |
 //!
 //! A value that can be read in two ways comes with a [`Doubt`], and the caller decides. No message
-//! contains a part of the file, which may be a secret.
+//! contains a visible part of the file, which may be a secret.
 
 pub mod literal;
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
-/// Maximum size of a file in bytes.
-const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Opening and closing quotes, with those that word processors put in.
-const QUOTES: [(char, char); 5] = [('"', '"'), ('\'', '\''), ('“', '”'), ('‘', '’'), ('„', '“')];
+use super::encoding::{self, is_visible, refusal};
+
+const QUOTES: [char; 2] = ['"', '\''];
+/// The quotes that word processors put in.
+const CURLY_QUOTES: [char; 5] = ['“', '”', '„', '‘', '’'];
 
 /// The meaning of a line, with the lines that continue it.
 #[derive(Clone, PartialEq, Eq)]
@@ -53,8 +51,6 @@ pub enum Doubt {
     Backslash,
     /// A blank, `#` and a word follow each other. The text ends before them.
     Remark,
-    /// It has bytes that are no text.
-    Encoding,
 }
 
 impl Doubt {
@@ -69,66 +65,69 @@ impl Doubt {
             Self::Remark => {
                 "has a # that may begin a remark; put the value in quotes, or a blank after the #"
             }
-            Self::Encoding => "has bytes that are not UTF-8; save the file as UTF-8",
         }
     }
 }
 
-/// Returns the text of a file: see [`decode`].
+/// Returns the text of a file of settings.
 ///
 /// # Errors
-/// If the file cannot be read, or is larger than any file of settings.
+/// If the file cannot be read or decoded, or means something else than it seems to.
 pub fn read(path: &Path) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > FILE_BYTES_MAX {
-        return Err(io::Error::other(format!("it has over {FILE_BYTES_MAX} bytes")));
+    let text = encoding::read(path)?;
+    check_appearance(&text)?;
+    Ok(text)
+}
+
+/// Refuses characters that a person would overlook or take for quotes, unless they are in remarks.
+fn check_appearance(text: &str) -> io::Result<()> {
+    let lines = Vec::from_iter(text.lines());
+    for (number, entry) in entries(text) {
+        let line = lines[number - 1];
+        let content = match &entry {
+            Entry::Section(title) => title,
+            Entry::Pair(_, value) => &value.text,
+            Entry::Other => line,
+        };
+        if let Some(hidden) = content.chars().find(|character| !is_visible(*character)) {
+            let code = u32::from(hidden);
+            let fault = format!(
+                "has the character U+{code:04X}, which is invisible or damaged; type the line again"
+            );
+            return Err(refusal(number, &fault));
+        }
+
+        // Each part of a list can have quotes of its own.
+        let is_quoted = literal::quote(line).is_some_and(|quote| !content.contains(quote));
+        let mut parts = content.split(|c: char| c.is_whitespace() || ",;[".contains(c));
+        if !is_quoted && parts.any(|part| part.starts_with(CURLY_QUOTES)) {
+            let fault = "has curly quotes; replace them by \" or ', or put the whole value between \
+                         straight quotes if they are a part of it";
+            return Err(refusal(number, fault));
+        }
     }
-    Ok(decode(&bytes))
-}
-
-/// Decodes UTF-8 or UTF-16. Bytes that are neither become U+FFFD, which [`is_text`] finds.
-pub fn decode(bytes: &[u8]) -> String {
-    let wide = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<_> = bytes.as_chunks::<2>().0.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
-    };
-    match bytes {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, _, 0, ..] => wide(u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, 0, ..] => wide(u16::from_be_bytes),
-        _ => String::from_utf8_lossy(bytes).into_owned(),
-    }
-}
-
-/// Returns whether a part of a decoded file was text.
-pub fn is_text(text: &str) -> bool {
-    !text.contains(['\0', char::REPLACEMENT_CHARACTER])
-}
-
-/// Returns the lines of a text without their ends. Any line may begin with a byte order mark,
-/// because files can be joined.
-pub fn lines(text: &str) -> impl Iterator<Item = &str> {
-    let lines = text.split('\n').flat_map(|line| line.trim_end_matches('\r').split('\r'));
-    lines.map(|line| line.trim_start_matches('\u{feff}'))
+    Ok(())
 }
 
 /// Returns the first line of a file with one secret. Each of its characters counts.
 ///
 /// # Errors
-/// If the file cannot be read, or the line is empty or no text.
+/// If the file cannot be read or decoded, or the line is empty or damaged.
 pub fn first_line(path: &Path) -> io::Result<String> {
-    let text = read(path)?;
-    let reason = match lines(&text).next().unwrap_or_default() {
-        "" => "line 1 is empty; write the secret there",
-        line if !is_text(line) => "line 1 is no text; save the file as UTF-8",
+    let text = encoding::read(path)?;
+    let fault = match text.lines().next().unwrap_or_default() {
+        "" => "is empty; write the secret there",
+        line if line.contains(char::REPLACEMENT_CHARACTER) => {
+            "has U+FFFD in the place of a lost character; write the secret again"
+        }
         line => return Ok(line.to_owned()),
     };
-    Err(io::Error::new(io::ErrorKind::InvalidData, reason))
+    Err(refusal(1, fault))
 }
 
 /// Returns the entries of a text, each with the number of its first line.
 pub fn entries(text: &str) -> Vec<(usize, Entry)> {
-    let mut lines = (1..).zip(lines(text)).peekable();
+    let mut lines = (1..).zip(text.lines()).peekable();
     let mut entries = Vec::new();
     while let Some((number, line)) = lines.next() {
         if is_void(line) {
@@ -140,45 +139,40 @@ pub fn entries(text: &str) -> Vec<(usize, Entry)> {
         };
         let mut written = rest.to_owned();
         while let Some(kept) = lines.peek().and_then(|(_, next)| continued(&written, next)) {
-            written = kept + lines.next().map_or("", |(_, next)| trim(next));
+            written = kept + lines.next().map_or("", |(_, next)| next.trim());
         }
         entries.push((number, Entry::Pair(name.to_owned(), value(&written))));
     }
     entries
 }
 
-/// Removes blanks, also those without a width, which come from web pages.
-fn trim(text: &str) -> &str {
-    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'))
-}
-
-/// Returns whether a line is empty or a remark. Some editors end a file with Ctrl-Z.
+/// Returns whether a line is empty or a remark.
 fn is_void(line: &str) -> bool {
-    let line = trim(line);
-    line.is_empty() || line.starts_with(['#', ';', '\u{1a}'])
+    let line = line.trim();
+    line.is_empty() || line.starts_with(['#', ';'])
 }
 
 fn is_remark(rest: &str) -> bool {
-    rest.starts_with(char::is_whitespace) && trim(rest).starts_with('#')
+    rest.starts_with(char::is_whitespace) && rest.trim().starts_with('#')
 }
 
 fn section(line: &str) -> Option<String> {
-    let line = trim(line).strip_prefix('[')?;
+    let line = line.trim().strip_prefix('[')?;
     let end = line.match_indices(']').map(|(at, _)| at).find(|at| is_void(&line[at + 1..]))?;
-    Some(trim(&line[..end]).to_owned())
+    Some(line[..end].trim().to_owned())
 }
 
 /// Splits a line into its name and the rest after the sign.
 fn pair(line: &str) -> Option<(&str, &str)> {
     let (left, rest) = line.split_once(['=', ':'])?;
     let is_url = line[left.len()..].starts_with("://");
-    let name = match trim(left).split_once(char::is_whitespace) {
-        Some((word, name)) if word.eq_ignore_ascii_case("export") => trim(name),
-        _ => trim(left),
+    let name = match left.trim().split_once(char::is_whitespace) {
+        Some((word, name)) if word.eq_ignore_ascii_case("export") => name.trim(),
+        _ => left.trim(),
     };
     let is_name = name.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
         && name.chars().all(|c| c.is_alphanumeric() || "_.-/@".contains(c));
-    (is_name && !is_url).then(|| (name, trim(rest)))
+    (is_name && !is_url).then(|| (name, rest.trim()))
 }
 
 /// Returns the part of a value that stays, if the next line continues it.
@@ -188,7 +182,7 @@ fn continued(written: &str, next: &str) -> Option<String> {
     }
     let Value { text, doubt } = value(written);
     // Options of Java may fill several lines between their quotes.
-    if doubt == Some(Doubt::Quote) && !text.ends_with('\\') && trim(next).starts_with('-') {
+    if doubt == Some(Doubt::Quote) && !text.ends_with('\\') && next.trim().starts_with('-') {
         return Some(text + " ");
     }
     let kept = written.strip_suffix('\\').filter(|_| text == written)?;
@@ -201,15 +195,14 @@ fn continued(written: &str, next: &str) -> Option<String> {
 }
 
 fn value(written: &str) -> Value {
-    let quote = QUOTES.into_iter().find(|(open, _)| written.starts_with(*open));
+    let quote = QUOTES.into_iter().find(|quote| written.starts_with(*quote));
     let (text, doubt) = match quote {
-        Some((open, close)) => match quoted(&written[open.len_utf8()..], close) {
+        Some(quote) => match quoted(&written[1..], quote) {
             Some(inner) => (inner, None),
             None => (written, Some(Doubt::Quote)),
         },
         None => bare(written),
     };
-    let doubt = if is_text(text) { doubt } else { Some(Doubt::Encoding) };
     Value { text: text.to_owned(), doubt }
 }
 
@@ -229,7 +222,7 @@ fn bare(written: &str) -> (&str, Option<Doubt>) {
         _ => written[..*at].ends_with(char::is_whitespace),
     };
     match written.match_indices('#').map(|(at, _)| at).find(begins_remark) {
-        Some(at) => (trim(&written[..at]), (!is_spaced(at)).then_some(Doubt::Remark)),
+        Some(at) => (written[..at].trim(), (!is_spaced(at)).then_some(Doubt::Remark)),
         None => (written, written.ends_with('\\').then_some(Doubt::Backslash)),
     }
 }

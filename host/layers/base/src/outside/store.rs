@@ -10,6 +10,7 @@ use reqwest::{Certificate, ClientBuilder, Url};
 
 use super::proxies::{Proxies, Proxy};
 use super::{CallError, Options, Trust};
+use crate::config::encoding;
 
 /// The usual time limit for a request, including the content.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -60,9 +61,10 @@ impl Options {
     pub fn read_bundle(path: &str) -> Result<Vec<Certificate>, String> {
         use rustls::pki_types::CertificateDer;
         use rustls::pki_types::pem::PemObject;
-        let text = crate::config::reader::read(std::path::Path::new(path));
+        let bytes = encoding::read_bytes(std::path::Path::new(path));
         let path = crate::config::secrets::shown_path(std::path::Path::new(path));
-        let text = text.map_err(|error| format!("cannot read {path}: {error}"))?;
+        let bytes = bytes.map_err(|error| format!("cannot read {path}: {error}"))?;
+        let text = encoding::decode_lossy(&bytes);
         let found = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
         let found = found.filter(|one| rustls::RootCertStore::empty().add(one.clone()).is_ok());
         let found: Vec<_> = found.filter_map(|one| Certificate::from_der(&one).ok()).collect();

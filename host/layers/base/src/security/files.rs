@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
-use crate::config::reader;
+use crate::config::encoding;
 
 /// The CAs whose certificates other frontends may have.
 pub const CA: &str = "ca.crt";
@@ -99,8 +99,9 @@ impl Files {
             (None, Some(_)) => Err(format!("{} is missing", self.dir.join(certificate).display())),
             (Some(chain), Some(pem)) => {
                 // The error could contain a part of the key.
-                let found = PrivateKeyDer::from_pem_slice(pem)
-                    .map_err(|_| self.wrong(key, "it contains no private key in PEM format"))?;
+                let found =
+                    PrivateKeyDer::from_pem_slice(encoding::decode_lossy(pem).as_bytes())
+                        .map_err(|_| self.wrong(key, "it contains no private key in PEM format"))?;
                 Ok(Some((chain, found)))
             }
         }
@@ -126,7 +127,8 @@ impl Files {
 
     fn certificates(&self, name: &str) -> Result<Option<Vec<CertificateDer<'static>>>, String> {
         let Some(pem) = self.contents.get(name) else { return Ok(None) };
-        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
+        let pem = encoding::decode_lossy(pem);
+        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
         // The error could contain a line of a key in the same file.
         let found = found.map_err(|_| self.wrong(name, "it is not in PEM format"))?;
         if found.is_empty() {
@@ -142,10 +144,11 @@ impl Files {
     pub fn secrets(&self) -> Result<Vec<String>, String> {
         let Some(content) = self.contents.get(SECRET) else { return Ok(Vec::new()) };
         let is_secret = |line: &&str| !line.is_empty() && !line.starts_with('#');
-        let text = reader::decode(content);
-        let mut secrets: Vec<_> = reader::lines(&text).map(str::trim).filter(is_secret).collect();
-        if !secrets.iter().copied().all(reader::is_text) {
-            return Err(self.wrong(SECRET, "it is no text"));
+        let text = encoding::decode(content).map_err(|error| self.wrong(SECRET, error))?;
+        let secrets: Vec<_> = text.lines().map(str::trim).filter(is_secret).collect();
+        if secrets.iter().any(|secret| secret.contains(char::REPLACEMENT_CHARACTER)) {
+            let reason = "a secret has U+FFFD in the place of a lost character; write it again";
+            return Err(self.wrong(SECRET, reason));
         }
         if secrets.is_empty() || secrets.len() > SECRETS_MAX {
             let reason = format!("it must have 1 to {SECRETS_MAX} secrets, one on each line");
@@ -157,13 +160,6 @@ impl Files {
                  create-secret` makes one"
             );
             return Err(self.wrong(SECRET, reason));
-        }
-        // Frontends of earlier releases take a byte order mark for a part of the first secret.
-        if content.starts_with("\u{feff}".as_bytes()) {
-            let first = text.lines().next().map(str::trim);
-            secrets.extend(
-                first.filter(|line| is_secret(&line.trim_start_matches('\u{feff}').trim())),
-            );
         }
         Ok(secrets.into_iter().map(str::to_owned).collect())
     }

@@ -81,12 +81,15 @@ fn a_port_that_requires_tls_needs_its_files() {
 }
 
 #[test]
-fn a_secret_with_a_byte_order_mark_also_counts_as_earlier_releases_read_it() {
+fn a_byte_order_mark_is_no_part_of_a_secret() {
     let (folder, secret) = (tempfile::tempdir().unwrap(), "0123456789abcdef".repeat(2));
-    let marked = format!("\u{feff}{secret}");
-    std::fs::write(folder.path().join("cluster.secret"), format!("{marked}\r\n")).unwrap();
-    let files = super::files::Files::read(folder.path()).unwrap();
-    assert_eq!(files.secrets().unwrap(), [secret, marked]);
+    let secrets = |text: &str| {
+        std::fs::write(folder.path().join("cluster.secret"), text).unwrap();
+        super::files::Files::read(folder.path()).unwrap().secrets()
+    };
+    let marked = format!("\u{feff}{secret}\r\n");
+    assert_eq!(secrets(&marked).unwrap(), [secret]);
+    assert!(secrets(&marked.repeat(2)).unwrap_err().contains("line 2 has a byte order mark"));
 }
 
 #[test]

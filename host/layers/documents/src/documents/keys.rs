@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use self::sections::{Content, Section};
 use super::Scheme;
 use super::buckets::{CA_BUNDLES, METADATA_DISABLED, Variables};
+use crate::config::encoding;
 use crate::config::reader::{self, Doubt, Value};
 use crate::config::secrets::shown_path;
 use crate::outside::Options;
@@ -63,14 +64,15 @@ impl Keys {
     /// Returns whether the file can be read and has a section, even if it cannot be used.
     pub async fn has_sections(&self) -> bool {
         let Some(file) = self.file.clone() else { return false };
-        let text = off_thread(move || reader::read(&file).map_err(|error| error.to_string())).await;
+        let text =
+            off_thread(move || read_for_titles(&file).map_err(|error| error.to_string())).await;
         text.is_ok_and(|text| sections::has_any(&text))
     }
 
     /// Returns the lines of the file that may be titles, or `None` if the file does not exist.
     pub async fn titles(&self) -> Option<Vec<String>> {
         let file = self.file.clone()?;
-        match off_thread(move || Ok(reader::read(&file))).await.ok()? {
+        match off_thread(move || Ok(read_for_titles(&file))).await.ok()? {
             Ok(text) => Some(titles::candidates(&text).map(str::to_owned).collect()),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(_) => Some(Vec::new()),
@@ -122,6 +124,14 @@ impl Keys {
         }
         Ok((content, warnings))
     }
+}
+
+/// Returns the text of a file that may be refused for its encoding. A place whose title is missed
+/// would get the keys of another store. Blocks.
+fn read_for_titles(file: &Path) -> std::io::Result<String> {
+    let bytes = encoding::read_bytes(file)?;
+    let text = encoding::decode_lossy(&bytes).replace('\r', "\n");
+    Ok(text.replace(|character| !encoding::is_visible(character), ""))
 }
 
 /// Returns warnings about the variables of one store. Blocks.

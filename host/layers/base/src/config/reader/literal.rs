@@ -3,15 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use super::{Entry, QUOTES, entries, lines, pair};
+use super::{Entry, QUOTES, entries, pair};
 
 /// Returns the opening quote of each value that has one, by the number of its line.
 pub fn quotes(text: &str) -> BTreeMap<usize, char> {
-    let quote = |(number, line)| {
-        let first = pair(line)?.1.chars().next()?;
-        QUOTES.iter().any(|(open, _)| *open == first).then_some((number, first))
-    };
-    (1..).zip(lines(text)).filter_map(quote).collect()
+    (1..).zip(text.lines()).filter_map(|(number, line)| Some((number, quote(line)?))).collect()
+}
+
+/// Returns the quote with which the value in a line begins.
+pub(super) fn quote(line: &str) -> Option<char> {
+    pair(line)?.1.chars().next().filter(|first| QUOTES.contains(first))
 }
 
 /// Returns the part of a value before a blank and `;`, if it has them.

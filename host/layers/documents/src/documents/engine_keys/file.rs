@@ -204,8 +204,8 @@ mod tests {
 
     #[test]
     fn names_are_taken_in_any_case_and_values_without_remarks() {
-        let text = "\u{feff}; keys\r[WRITE s3://b] # all\rexport S3.ACCESS-KEY-ID = 'a'\r\
-                    aws_secret_access_key = b#c # rotated\rs3.write.tags.Team = d";
+        let text = "; keys\r\n[WRITE s3://b] # all\nexport S3.ACCESS-KEY-ID = 'a'\n\
+                    aws_secret_access_key = b#c # rotated\ns3.write.tags.Team = d";
         let (sections, _) = parse(text).unwrap();
         let found: Vec<_> = sections[0].settings.iter().map(|(n, v)| (&**n, &**v)).collect();
         assert_eq!(found, [(KEY_ID, "a"), (SECRET, "b#c"), ("s3.write.tags.Team", "d")]);

@@ -6,13 +6,11 @@ use quick_xml::events::Event;
 
 /// Returns the text of the first element with this name.
 pub fn element(xml: &str, name: &str) -> Option<String> {
-    let xml = xml.trim_start_matches('\u{feff}');
     let mut reader = Reader::from_str(xml);
     loop {
         match reader.read_event().ok()? {
             Event::Start(tag) if tag.local_name().as_ref() == name => {
-                let span = reader.read_to_end(tag.name()).ok()?;
-                let text = xml.get(span.start.try_into().ok()?..span.end.try_into().ok()?)?;
+                let text = reader.read_text(tag.name()).ok()?;
                 return Some(unescape(text.trim()).ok()?.into_owned());
             }
             Event::Eof => return None,

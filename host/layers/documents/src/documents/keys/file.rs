@@ -191,7 +191,7 @@ mod tests {
     #[test]
     fn files_of_shells_and_of_aws_give_the_same_variables() {
         for (text, wanted) in [
-            ("\u{feff}export aws_region=\"r\" # Frankfurt\rPATH=/bin", "AWS_REGION=r;"),
+            ("export aws_region=\"r\" # Frankfurt\r\nPATH=/bin", "AWS_REGION=r;"),
             ("AWS_SECRET_KEY=a#b$c\\ # rotated", "AWS_SECRET_ACCESS_KEY=a#b$c\\;"),
             ("AWS_SECRET_KEY='a\\\nAWS_REGION=r", "AWS_SECRET_ACCESS_KEY='a\\;AWS_REGION=r;"),
             (PROFILES, "AWS_ACCESS_KEY_ID=a;AWS_REGION=r;"),

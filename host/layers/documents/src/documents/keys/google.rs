@@ -1,5 +1,6 @@
 //! Checks the key for Google Cloud, and reads its file in the encodings that `fe.conf` may have.
 
+use std::borrow::Cow;
 use std::path::Path;
 
 use object_store::gcp::GoogleConfigKey::{
@@ -9,7 +10,7 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 
-use crate::config::reader;
+use crate::config::encoding;
 use crate::config::secrets::{is_path, shown_path};
 use crate::documents::buckets::Variables;
 
@@ -33,14 +34,17 @@ pub fn resolve(variables: &Variables) -> Result<Variables, String> {
         false => format!("{name} {}", shown_path(Path::new(value))),
     };
     let refused = |why: &str| format!("cannot use {named}: {why}");
-    let text = if is_text { Ok(value.to_owned()) } else { read(value) };
-    let text = text.map_err(|why| refused(&why))?;
-    let clean = text.trim_start_matches('\u{feff}');
+    // A variable has the bytes of the file from which it was filled.
+    let bytes = match is_text {
+        true => Cow::from(value.as_bytes()),
+        false => read(value).map_err(|why| refused(&why))?.into(),
+    };
+    let text = encoding::decode(&bytes).map_err(|error| refused(&error.to_string()))?;
     if is_text && is_path(value) {
         return Err(refused("it takes the text of a key; put a path into GOOGLE_SERVICE_ACCOUNT"));
     }
-    let is_of_account = check(clean).map_err(|why| refused(&why))?;
-    if !is_text && std::fs::read(value).is_ok_and(|bytes| bytes == clean.as_bytes()) {
+    let is_of_account = check(&text).map_err(|why| refused(&why))?;
+    if !is_text && *bytes == *text.as_bytes() {
         return Ok(variables.clone());
     }
     if !is_of_account && !is_text {
@@ -48,12 +52,12 @@ pub fn resolve(variables: &Variables) -> Result<Variables, String> {
     }
     let mut resolved = variables.clone();
     resolved.0.retain(|(name, _)| name.to_ascii_lowercase().parse().ok() != Some(ServiceAccount));
-    resolved.0.push((KEY.to_owned(), clean.to_owned()));
+    resolved.0.push((KEY.to_owned(), text.into_owned()));
     Ok(resolved)
 }
 
-fn read(path: &str) -> Result<String, String> {
-    reader::read(Path::new(path)).map_err(|error| match is_path(path) {
+fn read(path: &str) -> Result<Vec<u8>, String> {
+    encoding::read_bytes(Path::new(path)).map_err(|error| match is_path(path) {
         true => format!("{error}; correct the path"),
         false => format!("it names no file; put the text of a key into {KEY}"),
     })

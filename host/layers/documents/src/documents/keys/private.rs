@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::config::reader;
+use crate::config::encoding;
 use crate::config::secrets::{Secrets, is_login, is_misplaced, is_path};
 use crate::documents::buckets::{CA_BUNDLES, Variables};
 
@@ -28,10 +28,10 @@ impl Variables {
             let takes_secret = is_login(name) && !ends_with(&PUBLIC) || name.ends_with("_STRING");
             if takes_path && is_path(value) {
                 let is_file = ends_with(&PATHS) && Path::new(value).is_file();
-                let text = is_file.then(|| reader::read(Path::new(value)).ok()).flatten();
-                text.iter().flat_map(|text| parts(text)).for_each(|part| add(&part));
+                let bytes = is_file.then(|| encoding::read_bytes(Path::new(value)).ok()).flatten();
+                bytes.iter().flat_map(|bytes| parts(bytes)).for_each(|part| add(&part));
             } else if takes_path || takes_secret || is_misplaced(value) {
-                parts(value).iter().for_each(|part| add(part));
+                parts(value.as_bytes()).iter().for_each(|part| add(part));
             }
         }
         secrets
@@ -48,9 +48,9 @@ impl Variables {
 }
 
 /// Returns a secret, and those of its parts that can be quoted alone.
-fn parts(secret: &str) -> Vec<String> {
-    let key =
-        serde_json::from_str::<Value>(secret.trim_start_matches('\u{feff}')).unwrap_or_default();
+fn parts(secret: &[u8]) -> Vec<String> {
+    let secret = &*encoding::decode_lossy(secret);
+    let key = serde_json::from_str::<Value>(secret).unwrap_or_default();
     let members = MEMBERS.iter().filter_map(|name| key[name].as_str());
     let pairs = secret.split([';', '&']).filter_map(|part| part.split_once('='));
     let values = pairs.filter(|(name, _)| is_login(name)).map(|(_, value)| value);

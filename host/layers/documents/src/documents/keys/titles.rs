@@ -14,7 +14,7 @@ pub fn candidates(text: &str) -> impl Iterator<Item = &str> {
         let is_setting = line.contains('=') && !line.starts_with('[');
         !line.is_empty() && !line.starts_with(['#', ';']) && !is_setting
     };
-    text.split(['\r', '\n']).map(str::trim).filter(is_candidate)
+    text.lines().map(str::trim).filter(is_candidate)
 }
 
 /// Returns whether a title may be meant for a place. `section` is the folder of the usable section

@@ -20,6 +20,8 @@ async fn a_slip_in_a_new_section_stops_only_the_places_that_it_may_cover() {
         "[store s3://further:9000]\nregion=r",
         "[store further]\nregion=r",
         "store s3://further]\nregion=r",
+        "# new\r[store s3://further]\rregion=r",
+        "[store s3://fur\u{200b}ther]\nregion=r",
     ] {
         let file = NamedTempFile::new().unwrap();
         let stores = stores(&file, &usable);
