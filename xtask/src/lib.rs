@@ -261,11 +261,7 @@ fn target_dir(name: &str) -> PathBuf {
 /// Fails if the file cannot be read.
 pub fn sha256(path: &Path) -> Result<String> {
     let bytes = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    Ok(hexadecimal(&Sha256::digest(bytes)))
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    Ok(hex::encode(Sha256::digest(bytes)))
 }
 
 /// Returns the compiler flags, in the encoding of Cargo that allows blanks in them.

@@ -113,8 +113,8 @@ fn prefix(text: &str) -> Result<Prefix, String> {
             continue;
         }
         let digits = escape.strip_prefix('x').and_then(|digits| digits.get(..2));
-        let byte = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(byte.ok_or("after a backslash, write xNN (hexadecimal) or a backslash")?);
+        let byte = digits.and_then(|digits| hex::decode(digits).ok());
+        bytes.extend(byte.ok_or("after a backslash, write xNN (hexadecimal) or a backslash")?);
         rest = &escape[3..];
     }
     bytes.extend_from_slice(rest.as_bytes());

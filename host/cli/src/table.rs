@@ -87,13 +87,9 @@ pub fn text(cell: &Value) -> String {
         Some(value::Value::Double(v)) => v.to_string(),
         Some(value::Value::Text(v)) => v.clone(),
         Some(value::Value::Bytes(v)) => {
-            std::str::from_utf8(v).map_or_else(|_| hex(v), str::to_owned)
+            std::str::from_utf8(v).map_or_else(|_| hex::encode(v), str::to_owned)
         }
     }
-}
-
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns JSON without the control characters that its strings may contain as they are. So a

@@ -190,10 +190,7 @@ pub(crate) async fn uncut<const N: usize>(
 }
 
 fn unpack<const N: usize>(packed: &str) -> Option<Vec<[String; N]>> {
-    let text = |digits: &str| {
-        let byte = |at: usize| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
-        String::from_utf8((0..digits.len()).step_by(2).map(byte).collect::<Option<_>>()?).ok()
-    };
+    let text = |digits: &str| String::from_utf8(hex::decode(digits).ok()?).ok();
     let row =
         |row: &str| row.trim().split('-').map(text).collect::<Option<Vec<_>>>()?.try_into().ok();
     packed.split_terminator(',').map(row).collect()

@@ -75,7 +75,7 @@ fn vertical(rows: &Rows) -> String {
 /// Returns the hexadecimal digits of a value that is no text.
 fn binary(column: &Column, value: &Value) -> Option<String> {
     let Some(Cell::Bytes(bytes)) = &value.value else { return None };
-    (column.r#type == BYTES || std::str::from_utf8(bytes).is_err()).then(|| table::hex(bytes))
+    (column.r#type == BYTES || std::str::from_utf8(bytes).is_err()).then(|| hex::encode(bytes))
 }
 
 /// Returns an array with one object for each row, in one line. The keys keep their order.

@@ -49,7 +49,7 @@ fn digest(settings: &Settings, key: &str) -> Option<String> {
         return None;
     }
     let hash = Sha256::digest(text(settings, key));
-    Some(hash[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+    Some(hex::encode(&hash[..8]))
 }
 
 impl Config {

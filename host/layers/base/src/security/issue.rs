@@ -121,5 +121,5 @@ fn parameters(
 
 /// Makes a secret for a cluster: 64 random hexadecimal digits.
 pub fn secret() -> String {
-    rand::random::<[u8; 32]>().map(|byte| format!("{byte:02x}")).concat()
+    hex::encode(rand::random::<[u8; 32]>())
 }

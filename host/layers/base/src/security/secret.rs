@@ -65,7 +65,7 @@ impl SecretKey {
             CertifiedKey::from_der(vec![certificate], PrivateKeyDer::Pkcs8(key), provider);
         let certified = Arc::new(certified.map_err(|error| error.to_string())?);
         let id: [u8; 32] = Sha256::digest(&public_key).into();
-        let id: String = id[..16].iter().map(|byte| format!("{byte:02x}")).collect();
+        let id = hex::encode(&id[..16]);
         Ok(Self { name: format!("{id}{NAME_END}"), public_key, certified })
     }
 

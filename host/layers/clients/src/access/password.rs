@@ -84,14 +84,14 @@ fn of_hash(method: AuthMethod, hash: &str) -> Result<Verifier, Failure> {
     }
     let written = hash.strip_prefix("0x").or_else(|| hash.strip_prefix("0X"));
     let text = match written {
-        Some(digits) => unhex(digits).unwrap_or_default(),
+        Some(digits) => hex::decode(digits).unwrap_or_default(),
         None => hash.as_bytes().to_vec(),
     };
     match method {
         AuthMethod::MysqlNativePassword => {
             let digits = text.strip_prefix(b"*").and_then(|digits| str::from_utf8(digits).ok());
-            let native = digits.filter(|digits| digits.len() == NATIVE_DIGITS).and_then(unhex);
-            let native = native.ok_or_else(|| {
+            let native = digits.filter(|digits| digits.len() == NATIVE_DIGITS);
+            let native = native.and_then(|digits| hex::decode(digits).ok()).ok_or_else(|| {
                 let message = "Password hash should be a 41-digit hexadecimal number: '*' and 40 \
                                digits. To set a password by its text, write PASSWORD('..') or \
                                IDENTIFIED BY '..'";
@@ -175,14 +175,6 @@ fn is_unmasked<D: Digest>(mask: &[u8], answer: &[u8], stored: &[u8]) -> bool {
 /// Splits a hash for `caching_sha2_password`. Returns `None` if it has another form.
 fn salt_and_hash(text: &[u8]) -> Option<(&[u8], &[u8])> {
     text.strip_prefix(SHA2_PREFIX)?.split_at_checked(SALT_BYTES)
-}
-
-/// Decodes pairs of hexadecimal digits.
-fn unhex(digits: &str) -> Option<Vec<u8>> {
-    let value = |digit: u8| char::from(digit).to_digit(16);
-    let (pairs, rest) = digits.as_bytes().as_chunks::<2>();
-    let byte = |[high, low]: &[u8; 2]| u8::try_from(value(*high)? * 16 + value(*low)?).ok();
-    if rest.is_empty() { pairs.iter().map(byte).collect() } else { None }
 }
 
 #[cfg(test)]

@@ -163,11 +163,7 @@ fn literal(value: &Value) -> Result<String, Failure> {
         }
         Value::Double(value) => format!("{value:?}"),
         Value::Text(value) => quote_string(value),
-        Value::Bytes(value) => {
-            let digit = |nibble: u8| char::from(b"0123456789ABCDEF"[usize::from(nibble)]);
-            let hex = value.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]);
-            ["X'", &hex.collect::<String>(), "'"].concat()
-        }
+        Value::Bytes(value) => format!("X'{}'", hex::encode_upper(value)),
         Value::Int(_) | Value::UInt(_) => string(value),
     };
     // If the placeholder follows a minus sign, a second one would begin a comment.

@@ -79,6 +79,5 @@ pub fn name(key: &mut Reader<'_>) -> Result<String, DecodeError> {
 
 /// Returns the error for a damaged row.
 pub fn damaged(key: &[u8], why: impl std::fmt::Display) -> ViewError {
-    let name: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
-    ViewError(format!("row {name} is damaged: {why}"))
+    ViewError(format!("row {} is damaged: {why}", hex::encode(key)))
 }

@@ -147,7 +147,7 @@ impl Rewriter<'_> {
     /// Adds a bound parameter and returns its placeholder.
     fn parameter(&mut self, value: Value) -> Literal {
         if let (Value::Text(text), PARAMETERS_MAX..) = (&value, self.plan.parameters.len()) {
-            let digits: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+            let digits = hex::encode(text);
             // The sign removes the affinity of the cast: a parameter has none either.
             return Literal::Placeholder(format!("(+CAST(x'{digits}' AS TEXT))"));
         }

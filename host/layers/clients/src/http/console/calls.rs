@@ -216,9 +216,8 @@ fn cell(value: Value) -> Option<String> {
         Value::UInt(number) => number.to_string(),
         Value::Double(number) => number.to_string(),
         Value::Text(text) => text,
-        Value::Bytes(bytes) => {
-            String::from_utf8(bytes).unwrap_or_else(|error| format!("0x{}", hex(error.as_bytes())))
-        }
+        Value::Bytes(bytes) => String::from_utf8(bytes)
+            .unwrap_or_else(|error| format!("0x{}", hex::encode(error.as_bytes()))),
     })
 }
 
@@ -232,7 +231,7 @@ fn typed(value: Value, column_type: ColumnType) -> JsonValue {
         Value::Bytes(bytes)
             if column_type == ColumnType::Bytes || str::from_utf8(&bytes).is_err() =>
         {
-            json!({ "hex": hex(&bytes) })
+            json!({ "hex": hex::encode(&bytes) })
         }
         Value::Text(digits)
             if column_type == ColumnType::Decimal
@@ -242,10 +241,6 @@ fn typed(value: Value, column_type: ColumnType) -> JsonValue {
         }
         other => cell(other).into(),
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[derive(Deserialize)]

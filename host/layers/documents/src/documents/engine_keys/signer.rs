@@ -85,7 +85,7 @@ pub(super) fn sign(
     let authorization = format!(
         "{ALGORITHM} Credential={}/{scope}, SignedHeaders={names}, Signature={}",
         setting(KEY_ID).unwrap_or_default(),
-        hex(&signature)
+        hex::encode(signature)
     );
     added.insert("authorization", &authorization);
     added.retain(|name, value| request.headers.get(*name).is_none_or(|sent| sent != value));
@@ -144,11 +144,7 @@ fn joined(parts: impl Iterator<Item = impl Into<String>>, separator: &str) -> St
 }
 
 fn sha256(text: &str) -> String {
-    hex(digest::digest(&digest::SHA256, text.as_bytes()).as_ref())
-}
-
-fn hex(bytes: &[u8]) -> String {
-    joined(bytes.iter().map(|byte| format!("{byte:02x}")), "")
+    hex::encode(digest::digest(&digest::SHA256, text.as_bytes()))
 }
 
 #[cfg(test)]

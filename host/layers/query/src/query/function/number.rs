@@ -123,7 +123,7 @@ fn hex(arguments: &[Value]) -> Answer {
         Value::Bytes(bytes) => bytes.clone(),
         other => string(other).into_bytes(),
     };
-    Ok(bytes.iter().map(|byte| format!("{byte:02X}")).collect::<String>().into())
+    Ok(hex::encode_upper(bytes).into())
 }
 
 /// Decodes hexadecimal digits. An odd number of digits gets a leading 0. Returns `None` if another
@@ -131,6 +131,5 @@ fn hex(arguments: &[Value]) -> Answer {
 pub(in crate::query) fn unhex(digits: &str) -> Option<Vec<u8>> {
     let even =
         if digits.len().is_multiple_of(2) { digits.to_owned() } else { format!("0{digits}") };
-    let pairs = even.as_bytes().chunks(2);
-    pairs.map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()).collect()
+    hex::decode(even).ok()
 }

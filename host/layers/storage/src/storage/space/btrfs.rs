@@ -39,11 +39,9 @@ impl Subvolume {
         let folder = File::open(path).ok()?;
 
         let info = call::<FS_INFO, 128>(&folder, [0; 128])?;
-        let mut uuid = String::new();
-        for (at, byte) in info[2..4].iter().flat_map(|word| word.to_ne_bytes()).enumerate() {
-            let dash = if [4, 6, 8, 10].contains(&at) { "-" } else { "" };
-            uuid += &format!("{dash}{byte:02x}");
-        }
+        let bytes = [info[2].to_ne_bytes(), info[3].to_ne_bytes()].concat();
+        let uuid =
+            [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(&bytes[part])).join("-");
 
         let mut lookup = [0; 512];
         lookup[1] = ROOT_INODE;
