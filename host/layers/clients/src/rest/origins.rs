@@ -23,9 +23,9 @@ const PREFLIGHT_SECONDS: &str = "600";
 pub(super) fn refusal_of_unlisted(config: &Config, request: &Parts) -> Option<String> {
     let text = |name: &str| request.headers.get(name)?.to_str().ok();
     let page = text(ORIGIN.as_str()).filter(|_| request.method == Method::POST)?;
-    let (_, authority) = page.split_once("://")?;
-    let host = web::host(authority)?;
-    let is_own = text(HOST.as_str()) == Some(authority)
+    let authority = web::authority_of_origin(page)?;
+    let host = web::host(&authority)?;
+    let is_own = text(HOST.as_str()) == Some(authority.as_str())
         || text("sec-fetch-site") == Some("same-origin")
         || config.http_hosts.iter().any(|it| it.trim_end_matches('.').eq_ignore_ascii_case(&host));
     // A page of another origin can send a token only after a preflight.

@@ -24,6 +24,7 @@ use axum::http::{HeaderMap, HeaderValue};
 use axum::serve::IncomingStream;
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
+use reqwest::Url;
 use tokio::net::TcpListener;
 
 use super::credentials::Peer;
@@ -147,7 +148,7 @@ fn check(
         ));
     }
     let page = headers.get(ORIGIN).map(text);
-    let of_page = |page: &str| page.split_once("://").and_then(|(_, authority)| host(authority));
+    let of_page = |page: &str| host(&authority_of_origin(page)?);
     if let Some(page) = page.filter(|page| !of_page(page).is_some_and(is_ours)) {
         return Some(format!(
             "the request comes from the web page '{}', whose host is not a frontend of this \
@@ -157,6 +158,16 @@ fn check(
         ));
     }
     None
+}
+
+/// Returns the host and the port of an `Origin` header, as a `Host` header has them. Returns `None`
+/// for a spelling that no browser sends, so that the parser's tolerance admits no further page.
+pub(crate) fn authority_of_origin(origin: &str) -> Option<String> {
+    let url = Url::parse(origin).ok()?;
+    let host = url.host_str()?;
+    let with_port = url.port_or_known_default().map(|port| format!("{host}:{port}"));
+    let mut spellings = with_port.into_iter().chain([host.to_owned()]);
+    spellings.find(|authority| origin == format!("{}://{authority}", url.scheme()))
 }
 
 /// Returns the host of a `Host` header, without port, brackets and final dot.
@@ -231,6 +242,12 @@ mod tests {
             ("http://localhost:3000", true),
             ("http://127.0.0.1:8181", true),
             ("https://console.example", true),
+            ("https://console.example:443", true),
+            ("http://[::1]:3000", true),
+            ("tauri://localhost", true),
+            ("http://127.1", false),
+            ("http://evil.example@localhost", false),
+            ("http://localhost/page", false),
         ] {
             let headers = [(HOST, "localhost:8181"), (ORIGIN, page)];
             assert_eq!(refused(&some, "127.0.0.1", &headers).is_none(), answered, "{page}");

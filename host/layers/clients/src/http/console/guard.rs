@@ -92,8 +92,8 @@ fn has_own_media_type(headers: &HeaderMap) -> bool {
 }
 
 fn is_among(origin: &HeaderValue, addresses: &[String]) -> bool {
-    let page = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
-    page.is_some_and(|(_, page)| addresses.iter().any(|address| address == page))
+    let page = origin.to_str().ok().and_then(web::authority_of_origin);
+    page.is_some_and(|page| addresses.contains(&page))
 }
 
 /// Returns the content of [`Siblings`] for a request to the address `called`.

@@ -115,8 +115,9 @@ fn checked_origin(
     request: &S3Request,
 ) -> Result<(String, String), Failure> {
     let split = |text: &str| {
-        let origin = Url::parse(text).ok()?.origin().ascii_serialization();
-        origin.split_once("://").map(|(scheme, host)| (scheme.to_owned(), host.to_owned()))
+        let url = Url::parse(text).ok().filter(|url| url.origin().is_tuple())?;
+        let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+        Some((url.scheme().to_owned(), format!("{}{port}", url.host_str()?)))
     };
     let country = if region.starts_with("cn-") { ".cn" } else { "" };
     let endpoints = match section.settings.get(ENDPOINT) {

@@ -6,6 +6,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use object_store::azure::AzureConfigKey::{self, AccessKey, AccountName, Endpoint, SasKey};
+use reqwest::Url;
 
 use crate::documents::buckets::{Variables, is_url};
 
@@ -110,11 +111,11 @@ fn connection(text: &str) -> Option<Taken> {
         return Some(vec![(ACCOUNT, "devstoreaccount1".to_owned()), (EMULATOR, "true".to_owned())]);
     }
     // An emulator has the account in the path.
-    let in_endpoint =
-        get("BlobEndpoint").and_then(|url| url.split_once("://")).and_then(|(_, rest)| {
-            let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
-            host.split_once(".blob.").map(|(name, _)| name).or(path.split('/').next())
-        });
+    let url = get("BlobEndpoint").and_then(|url| Url::parse(url).ok());
+    let in_endpoint = url.as_ref().and_then(|url| match url.host_str()?.split_once(".blob.") {
+        Some((name, _)) => Some(name),
+        None => url.path_segments()?.next(),
+    });
     let account = get("AccountName").or(in_endpoint)?;
     let scheme = get("DefaultEndpointsProtocol").unwrap_or("https");
     let of_suffix =

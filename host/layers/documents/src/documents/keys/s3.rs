@@ -21,10 +21,11 @@ pub fn flag(text: &str) -> Option<bool> {
     }
 }
 
-/// Returns whether an endpoint belongs to AWS.
+/// Returns whether an endpoint belongs to AWS. It may lack its scheme.
 pub fn is_aws(endpoint: &str) -> bool {
-    let host = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest);
-    let host = host.split([':', '/']).next().unwrap_or_default();
+    let scheme = if endpoint.contains("://") { "" } else { "https://" };
+    let Ok(url) = Url::parse(&format!("{scheme}{endpoint}")) else { return false };
+    let host = url.host_str().unwrap_or_default();
     [".amazonaws.com", ".amazonaws.com.cn", ".api.aws"].iter().any(|end| host.ends_with(end))
 }
 
