@@ -6,7 +6,9 @@
 
 #![warn(missing_docs)]
 
-pub use quorate_base::{compile_cache, config, faults, incoming, outside, proto, security, types};
+pub use quorate_base::{
+    compile_cache, config, faults, incoming, outside, prometheus, proto, security, types,
+};
 pub use quorate_clients::{access, grpc, http, mysql, rest, session};
 pub use quorate_cluster::cluster;
 pub use quorate_documents::documents;

@@ -1,5 +1,6 @@
 //! The metrics of maintenance. They are those of the cluster, on every frontend.
 
+use quorate::prometheus::MetricsText;
 use quorate_lake::worker::Count;
 
 /// The end of a name, the type, the help and the value of a metric.
@@ -22,20 +23,14 @@ const METRICS: [Metric; 7] = [
 
 /// Returns the metrics in Prometheus' format.
 pub fn render(counts: &[Count]) -> String {
-    let mut text = String::new();
+    let mut text = MetricsText::default();
     for (name, kind, help, value) in METRICS {
         let name = format!("quorate_lake_{name}");
-        text += &format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
+        text.metric(&name, kind, help);
         for count in counts {
-            let catalog = label(&count.catalog);
-            let (kind, value) = (count.kind.name(), value(count));
-            text += &format!("{name}{{catalog=\"{catalog}\",kind=\"{kind}\"}} {value}\n");
+            let labels = [("catalog", count.catalog.as_str()), ("kind", count.kind.name())];
+            text.value(&name, &labels, value(count));
         }
     }
-    text
-}
-
-/// Returns a text as the value of a label.
-pub fn label(text: &str) -> String {
-    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
+    text.finish()
 }

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use quorate::prometheus::MetricsText;
 use quorate_lake::statements::{Reading, is_transient};
 use quorate_lake::worker::Cluster;
 use quorate_wire::Value;
 use tokio::time::sleep;
-
-use super::metrics::label;
 
 /// Time between two looks at the counts.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -41,18 +40,17 @@ pub async fn watch(cluster: &dyn Cluster, show: impl Fn(String)) {
 
 /// Returns the rows of [`COUNTS`] in Prometheus' format.
 pub fn render(rows: &[Vec<Value>]) -> String {
-    let mut text = String::new();
+    let mut text = MetricsText::default();
     for (at, (name, help)) in METRICS.into_iter().enumerate() {
         let name = format!("quorate_lake_rule_{name}_total");
-        text += &format!("# HELP {name} {help}\n# TYPE {name} counter\n");
+        text.metric(&name, "counter", help);
         for row in rows {
             if let [Value::Text(catalog), Value::Text(rule), counts @ ..] = &row[..]
                 && let Some(Value::Int(count)) = counts.get(at)
             {
-                let (catalog, rule) = (label(catalog), label(rule));
-                text += &format!("{name}{{catalog=\"{catalog}\",rule=\"{rule}\"}} {count}\n");
+                text.value(&name, &[("catalog", catalog), ("rule", rule)], count);
             }
         }
     }
-    text
+    text.finish()
 }

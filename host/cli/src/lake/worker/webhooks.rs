@@ -10,11 +10,11 @@ use std::sync::Arc;
 use anyhow::{Context, ensure};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use quorate::prometheus::MetricsText;
 use quorate_lake::webhooks::{Receivers, Sender, Webhook};
 use quorate_lake::worker::Cluster;
 use receiver::Receiver;
 
-use super::metrics::label;
 use super::reread::Reread;
 
 /// The end of a name, the type, the help and the value of a metric.
@@ -83,13 +83,13 @@ impl Receivers for File {
 
 /// Returns the metrics in Prometheus' format.
 pub fn render(all: &[Webhook]) -> String {
-    let mut text = String::new();
+    let mut text = MetricsText::default();
     for (name, kind, help, value) in METRICS {
         let name = format!("quorate_lake_webhook_{name}");
-        text += &format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
+        text.metric(&name, kind, help);
         for one in all {
-            text += &format!("{name}{{webhook=\"{}\"}} {}\n", label(&one.name), value(one));
+            text.value(&name, &[("webhook", &one.name)], value(one));
         }
     }
-    text
+    text.finish()
 }
