@@ -1,7 +1,8 @@
 //! Reports the state of a frontend to systemd, for units with `Type=notify` and `WatchdogSec`.
 //!
 //! systemd names a datagram socket in the environment. A message consists of lines `NAME=value`:
-//! see sd_notify(3).
+//! see sd_notify(3). The crate `sd-notify` reaches no abstract socket, and sends without a time
+//! limit, which could block a thread of Raft.
 
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
