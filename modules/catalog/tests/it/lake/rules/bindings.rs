@@ -1,5 +1,6 @@
 //! Tests of installed commit rules and their bindings.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use quorate_rule::{Change, Operation};
@@ -12,7 +13,7 @@ use crate::lake::{append, post, rest, shop};
 const OWNER: &str = "CREATE COMMIT RULE owner USING 'needs@1' ON CATALOG lake";
 const DAY_US: u64 = 24 * 3600 * 1_000_000;
 
-/// Returns a client with the rules `needs@1` and `needs@2`, which ask for a property, and `trap@1`.
+/// Returns a client with the rules `needs@1` and `needs@2`, which ask for a property.
 fn client() -> Client {
     let mut client = shop();
     client.harness.accounts.add_user(JACK, "jack");
@@ -23,7 +24,6 @@ fn client() -> Client {
             after.property(name).is_none().then(|| format!("no\n{name}"))
         });
     }
-    client.harness.install_rule("trap@1", |_, _| panic!("broken"));
     client
 }
 
@@ -41,6 +41,8 @@ fn watch(client: &mut Client, on: &str) -> impl Fn() -> Vec<Change> + use<> {
         None
     });
     client.run(&format!("CREATE COMMIT RULE watch USING 'watch@1' ON {on}"));
+    // The statement has tried the rule on a sample.
+    seen.lock().unwrap().clear();
     move || std::mem::take(&mut *seen.lock().unwrap())
 }
 
@@ -141,7 +143,15 @@ fn a_rule_gets_a_part_of_a_very_wide_table() {
 #[test]
 fn a_rule_that_traps_refuses_is_named_and_can_be_dropped() {
     let mut client = client();
+    // A rule that traps from the start cannot be bound.
+    let is_broken = Arc::new(AtomicBool::new(false));
+    let traps = Arc::clone(&is_broken);
+    client.harness.install_rule("trap@1", move |_, _| {
+        assert!(!traps.load(Ordering::Relaxed), "broken");
+        None
+    });
     client.run("CREATE COMMIT RULE bad USING 'trap@1' ON CATALOG lake");
+    is_broken.store(true, Ordering::Relaxed);
     let reason = "Commit rule bad cannot evaluate this change of shop.orders: trap@1 failed";
     forbidden(&mut client, "DROP TABLE lake.shop.orders", reason);
     assert!(client.rows("CHECK COMMIT RULE bad")[0][2].starts_with("trap@1 failed"));
