@@ -41,11 +41,13 @@ mod evaluation;
 mod exports;
 mod features;
 mod frames;
+mod fuel;
 mod history;
 mod idle;
 mod imports;
 mod inspection;
 mod installed_rules;
+mod instrument;
 mod interfaces;
 mod limiter;
 mod module;
@@ -277,9 +279,8 @@ impl Runtime {
     /// runtime does not have.
     pub fn sweep(&self, installed: &BTreeSet<ModuleDigest>) {
         let engines = self.engines.values();
-        let engines = engines.flat_map(|all| [&all.apply.target, &all.read.target, &all.rule]);
-        let engines = engines.map(|target| &target.engine);
-        self.tidy(|directory| artefact::sweep(directory, engines, installed));
+        let targets = engines.flat_map(|all| [&all.apply.target, &all.read.target, &all.rule]);
+        self.tidy(|directory| artefact::sweep(directory, targets, installed));
     }
 
     /// Names the modules that may be needed at once. From now on, the artefacts of other modules
@@ -309,7 +310,7 @@ impl Runtime {
 
     fn cache(&self) -> Option<Cache<'_>> {
         let directory = self.artefacts.as_deref()?;
-        let rules = self.engines.values().map(|all| artefact::settings(&all.rule.engine));
+        let rules = self.engines.values().map(|all| artefact::settings(&all.rule));
         Some(Cache { directory, limits: &self.cache_limits, rule_settings: rules.collect() })
     }
 

@@ -110,6 +110,8 @@ pub enum Feature {
     Batches,
     /// A command may be tried again if earlier ones have used up the fuel or room of its entry.
     FullEntryRefusal,
+    /// A call that ends in a trap of the processor pays all the fuel that it was granted.
+    PaidTraps,
 }
 
 impl Feature {
@@ -136,6 +138,7 @@ impl Feature {
             | Self::KeyFloors
             | Self::Batches
             | Self::FullEntryRefusal => Level::NINTH,
+            Self::PaidTraps => Level::TENTH,
         }
     }
 }

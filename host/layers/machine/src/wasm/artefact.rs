@@ -29,14 +29,15 @@ use self::functions::CompiledFunctions;
 use self::limit::Cache;
 use super::attempts::Attempt;
 use super::engine::Target;
+use super::instrument::ValidFile;
 use super::module::LoadError;
 use crate::compile_cache::{self, CompileLock};
 use crate::types::ModuleDigest;
 
 const MAGIC: [u8; 8] = *b"QRMODULE";
-/// The version of what the host adds to a compilation: the counter, the charges and the findings.
+/// The version of what the host adds to a compilation: the counters, the charges and the findings.
 /// It is part of each file's name, so raise it with each change of these.
-const ADDITIONS_VERSION: u8 = 1;
+const ADDITIONS_VERSION: u8 = 2;
 /// The part of a file's name that marks a strict build.
 const STRICT: &str = "strict";
 /// The extension of a file that is still being written.
@@ -60,7 +61,7 @@ pub(super) fn component(
     bytes: &[u8],
     cache: Option<&Cache<'_>>,
 ) -> Result<MachineCode, LoadError> {
-    let stored = |name: Naming| stored(&target.engine, name, digest, cache);
+    let stored = |name: Naming| stored(target, name, digest, cache);
     let compiled = |build| compiled(target, build, digest, bytes, cache);
     if !target.stack.is_strict {
         return stored(path).map_or_else(|| compiled(Build::Plain), Ok);
@@ -73,7 +74,7 @@ pub(super) fn component(
         Some(plain) => plain,
         None => {
             // A large file is not compiled twice for what the file itself shows.
-            let findings = Findings::of_file(target, bytes)?;
+            let findings = Findings::of_file(&ValidFile::new(bytes).map_err(invalid)?);
             if findings.need_strict_build() {
                 return compiled(Build::Strict(findings));
             }
@@ -88,25 +89,25 @@ pub(super) fn component(
 }
 
 /// Returns the path of a build's artefact in a directory.
-type Naming = fn(&Engine, ModuleDigest, &Path) -> PathBuf;
+type Naming = fn(&Target, ModuleDigest, &Path) -> PathBuf;
 
 /// Loads a build from the program's own file or from the cache, if one of them is usable.
 fn stored(
-    engine: &Engine,
+    target: &Target,
     name: Naming,
     digest: ModuleDigest,
     cache: Option<&Cache<'_>>,
 ) -> Option<MachineCode> {
     let Some(cache) = cache else {
-        let name = name(engine, digest, Path::new(""));
+        let name = name(target, digest, Path::new(""));
         let shared = || compile_cache::shared_path(&name).ok_or(io::ErrorKind::NotFound);
         let carried = of_program(&name).or_else(|_| fs::read(shared()?));
-        return unpack(engine, &carried.ok()?).ok();
+        return unpack(&target.engine, &carried.ok()?).ok();
     };
-    let path = name(engine, digest, cache.directory);
+    let path = name(target, digest, cache.directory);
     compile_cache::fetch_compiled(&path);
     for read in [of_program, |path: &Path| fs::read(path)] {
-        match read(&path).map_err(Into::into).and_then(|file| unpack(engine, &file)) {
+        match read(&path).map_err(Into::into).and_then(|file| unpack(&target.engine, &file)) {
             Ok(code) => return Some(code),
             Err(error) if is_missing(&error) => {}
             Err(error) => crate::logging::warn!(
@@ -126,14 +127,13 @@ fn compiled(
     bytes: &[u8],
     cache: Option<&Cache<'_>>,
 ) -> Result<MachineCode, LoadError> {
-    let engine = &target.engine;
     let Some(cache @ &Cache { directory, .. }) = cache else {
         return compile(target, bytes, build, None).map(|(code, _)| code);
     };
     let name: Naming = if build == Build::Plain { path } else { strict_path };
-    let path = name(engine, digest, directory);
+    let path = name(target, digest, directory);
     let _attempt = Attempt::begin(&path)?;
-    let functions = earlier_functions(engine, bytes, directory);
+    let functions = earlier_functions(target, bytes, directory);
     let (code, compiled) = compile(target, bytes, build, functions.as_ref())?;
     let written = write(cache, &path, &compiled).map(|()| {
         let Some(functions) = functions else { return };
@@ -163,21 +163,21 @@ pub(super) fn lock(
     digest: ModuleDigest,
     directory: &Path,
 ) -> Option<CompileLock> {
-    let mut paths = targets.iter().rev().map(|target| path(&target.engine, digest, directory));
+    let mut paths = targets.iter().rev().map(|target| path(target, digest, directory));
     paths.find_map(|path| CompileLock::take(&digest.to_string(), &path))
 }
 
 /// Returns the functions of the program's own module and of the latest modules in `directory` and
 /// in the shared folder, or `None` if the component is too small to gain from them.
 fn earlier_functions(
-    engine: &Engine,
+    target: &Target,
     bytes: &[u8],
     directory: &Path,
 ) -> Option<Arc<CompiledFunctions>> {
     if bytes.len() < LARGE_MODULE_BYTES {
         return None;
     }
-    let ending = format!("-{}.{FUNCTIONS}", settings(engine));
+    let ending = format!("-{}.{FUNCTIONS}", settings(target));
     let folders = [Some(directory.to_owned()), compile_cache::shared_folder()];
     let entries = folders.into_iter().flatten().flat_map(fs::read_dir).flatten().flatten();
     let by_name: BTreeMap<_, _> = entries
@@ -225,18 +225,19 @@ fn invalid(error: wasmtime::Error) -> LoadError {
     LoadError::Invalid(format!("{error:#}"))
 }
 
-fn path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
-    directory.join(format!("{digest}-{}.module", settings(engine)))
+fn path(target: &Target, digest: ModuleDigest, directory: &Path) -> PathBuf {
+    directory.join(format!("{digest}-{}.module", settings(target)))
 }
 
-fn strict_path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
-    directory.join(format!("{digest}-{STRICT}-{}.module", settings(engine)))
+fn strict_path(target: &Target, digest: ModuleDigest, directory: &Path) -> PathBuf {
+    directory.join(format!("{digest}-{STRICT}-{}.module", settings(target)))
 }
 
-/// Returns a hash of an engine's release and settings.
-pub(super) fn settings(engine: &Engine) -> String {
+/// Returns a hash of an engine's release and settings, and of the counters in its code.
+pub(super) fn settings(target: &Target) -> String {
     let mut hasher = Settings(blake3::Hasher::new());
-    engine.precompile_compatibility_hash().hash(&mut hasher);
+    target.engine.precompile_compatibility_hash().hash(&mut hasher);
+    target.prices.map(|prices| prices.engines_of).hash(&mut hasher);
     ADDITIONS_VERSION.hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
@@ -258,15 +259,15 @@ fn checked(file: &[u8]) -> wasmtime::Result<&[u8]> {
 }
 
 /// Removes artefacts of modules that are not in `digests`, and of engines that are not in
-/// `engines`. Returns the number of removed files.
+/// `targets`. Returns the number of removed files.
 pub(super) fn sweep<'a>(
     directory: &Path,
-    engines: impl Iterator<Item = &'a Engine> + Clone,
+    targets: impl Iterator<Item = &'a Target> + Clone,
     digests: &BTreeSet<ModuleDigest>,
 ) -> io::Result<usize> {
     let names = digests.iter().flat_map(|digest| {
-        let both = |engine| [path, strict_path].map(|name| name(engine, *digest, directory));
-        engines.clone().flat_map(both)
+        let both = |target| [path, strict_path].map(|name| name(target, *digest, directory));
+        targets.clone().flat_map(both)
     });
     let kept: BTreeSet<PathBuf> = names.collect();
     let is_useless = |path: &Path| !kept.contains(&path.with_extension("module"));

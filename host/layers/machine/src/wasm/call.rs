@@ -11,6 +11,7 @@ use super::abi::{self, Context};
 use super::accounts::CallAccounts;
 use super::call_error::{Fault, ImportError, panic_in};
 use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
+use super::fuel::Fuel;
 use super::history::History;
 use super::installed_rules::{RuleChange, RuleLookup};
 use super::module_log::{ModuleLog, Origin};
@@ -153,7 +154,10 @@ impl Mode {
 }
 
 /// The data of a wasmtime store: the state of the current call, and the limits of the instance.
+#[repr(C)]
 pub(super) struct Call {
+    /// Stays zero on the read engine.
+    pub fuel: Fuel,
     pub mode: Mode,
     pub space: Overlay,
     pub context: EntryContext,
@@ -168,7 +172,7 @@ pub(super) struct Call {
     pub panic: Option<String>,
     /// The prefix of all keys of the module. The module never sees it.
     pub prefix: Bytes,
-    /// True if the engine counts fuel.
+    /// True if the code counts fuel.
     pub metered: bool,
     /// The fuel for imports. [`Program::start`](super::program::Program::start) sets it.
     pub prices: Prices,
@@ -187,12 +191,15 @@ pub(super) struct Call {
     pub recorder: Option<Arc<ReadRecorder>>,
 }
 
+const _: () = assert!(std::mem::offset_of!(Call, fuel) == 0, "counted code writes there");
+
 impl Call {
     /// Creates the state of an instance before its first call. The instance cannot use the store
     /// yet.
     pub fn new(module: Arc<str>, prefix: Bytes, limits: &Limits, metered: bool) -> Self {
         let bytes_max = if metered { MEMORY_BYTES_MAX } else { READ_MEMORY_BYTES_MAX };
         Self {
+            fuel: Fuel::default(),
             mode: Mode::Describe,
             space: Overlay::default(),
             context: EntryContext::default(),

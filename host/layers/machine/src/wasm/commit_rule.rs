@@ -6,7 +6,7 @@
 
 use quorate_wire::Description;
 use wasmtime::component::{
-    Component, ComponentExportIndex, Instance, InstancePre, Linker, TypedFunc, WasmList,
+    Component, ComponentExportIndex, InstancePre, Linker, TypedFunc, WasmList,
 };
 use wasmtime::{Store, Trap};
 
@@ -15,6 +15,7 @@ use super::artefact::limit::Cache;
 use super::call::MemoryLimit;
 use super::call_error::{CallError, Fault, StackEnd, panic_in};
 use super::engine::{RULE_MEMORY_BYTES, Stack, Target};
+use super::fuel::Fuel;
 use super::interfaces::{self, JUDGING, Needs, PANICS};
 use super::module::LoadError;
 use super::program::HANDED_BYTES_MAX;
@@ -25,7 +26,7 @@ use crate::types::ModuleDigest;
 const FUEL: u64 = 10_000_000;
 const BYTE_FUEL: u64 = 200;
 /// The fuel for starting an instance, and the part of it that a rule may use. As for a module, the
-/// used part differs between systems, so it is not charged.
+/// used part is not charged.
 const START_FUEL: u64 = 1 << 27;
 const START_FUEL_USED_MAX: u64 = START_FUEL / 64;
 /// The fuel that the caller pays for the new instance.
@@ -40,9 +41,18 @@ type DescribeFunction = TypedFunc<(), ((String, String),)>;
 type JudgeFunction<'a> = TypedFunc<(&'a str, Settings<'a>), (Option<String>,)>;
 type BufferFunction = TypedFunc<(), (WasmList<u8>,)>;
 
+/// The data of a rule's store.
+#[repr(C)]
+struct RuleCall {
+    fuel: Fuel,
+    memory: MemoryLimit,
+}
+
+const _: () = assert!(std::mem::offset_of!(RuleCall, fuel) == 0, "counted code writes there");
+
 /// A compiled rule.
 pub(super) struct CommitRule {
-    pre: InstancePre<MemoryLimit>,
+    pre: InstancePre<RuleCall>,
     pub stack: Stack,
     describe: ComponentExportIndex,
     judge: ComponentExportIndex,
@@ -78,18 +88,18 @@ impl CommitRule {
 
     /// Checks the start and the types of the exports. Returns the name and the version.
     fn described(&self) -> Result<(String, String), LoadError> {
-        let refused = |error, as_error: fn(String) -> LoadError| match CallError::from(
-            self.stack.explain(error),
-        ) {
-            CallError::Rejected(_, why) => as_error(why.to_string()),
-            CallError::Deadline => as_error("it takes too long".to_owned()),
-            CallError::Fault(fault) => LoadError::Fault(fault),
+        let refused = |error, store: &Store<RuleCall>, as_error: fn(String) -> LoadError| {
+            match CallError::from(self.stack.explain(store.data().fuel.explain(error))) {
+                CallError::Rejected(_, why) => as_error(why.to_string()),
+                CallError::Deadline => as_error("it takes too long".to_owned()),
+                CallError::Fault(fault) => LoadError::Fault(fault),
+            }
         };
         let mut store = self.store();
-        let instance = self.start(&mut store).map_err(|error| {
-            refused(error, |why| LoadError::Invalid(format!("it does not start: {why}")))
+        let instance = self.pre.instantiate(&mut store).map_err(|error| {
+            refused(error, &store, |why| LoadError::Invalid(format!("it does not start: {why}")))
         })?;
-        if START_FUEL - store.get_fuel().unwrap_or_default() > START_FUEL_USED_MAX {
+        if START_FUEL - store.data().fuel.left() > START_FUEL_USED_MAX {
             return Err(LoadError::Invalid("it uses too much fuel to start".to_owned()));
         }
         let _: JudgeFunction<'_> =
@@ -99,20 +109,19 @@ impl CommitRule {
         }
         let describe: DescribeFunction =
             instance.get_typed_func(&mut store, self.describe).map_err(misfit)?;
-        let described = store.set_fuel(FUEL).and_then(|()| describe.call(&mut store, ()));
-        described.map(|(pair,)| pair).map_err(|error| refused(error, LoadError::Describe))
+        store.data_mut().fuel = Fuel::new(FUEL);
+        let described = describe.call(&mut store, ());
+        described.map(|(pair,)| pair).map_err(|error| refused(error, &store, LoadError::Describe))
     }
 
-    fn store(&self) -> Store<MemoryLimit> {
-        let mut store = Store::new(self.pre.engine(), MemoryLimit::new(RULE_MEMORY_BYTES));
-        store.limiter(|memory| memory);
+    /// Returns a store with the fuel for starting an instance.
+    fn store(&self) -> Store<RuleCall> {
+        let memory = MemoryLimit::new(RULE_MEMORY_BYTES);
+        let call = RuleCall { fuel: Fuel::new(START_FUEL), memory };
+        let mut store = Store::new(self.pre.engine(), call);
+        store.limiter(|call| &mut call.memory);
         store.set_hostcall_fuel(HANDED_BYTES_MAX);
         store
-    }
-
-    fn start(&self, store: &mut Store<MemoryLimit>) -> wasmtime::Result<Instance> {
-        store.set_fuel(START_FUEL)?;
-        self.pre.instantiate(store)
     }
 
     /// Runs the rule in a new instance. Returns its verdict, and the fuel that the caller must pay.
@@ -131,8 +140,8 @@ impl CommitRule {
         let granted = granted.min(fuel_left);
         let (mut store, mut buffer) = (self.store(), None);
         let answer = self.stack.run(|| {
-            let instance = self.start(&mut store)?;
-            store.set_fuel(granted)?;
+            let instance = self.pre.instantiate(&mut store)?;
+            store.data_mut().fuel = Fuel::new(granted);
             if let Some(export) = self.buffer {
                 let function: BufferFunction = instance.get_typed_func(&mut store, export)?;
                 buffer = Some(function.call(&mut store, ())?.0);
@@ -140,14 +149,14 @@ impl CommitRule {
             let function: JudgeFunction<'_> = instance.get_typed_func(&mut store, self.judge)?;
             function.call(&mut store, (change, settings))
         });
-        let used = granted.saturating_sub(store.get_fuel().unwrap_or_default());
+        let used = granted.saturating_sub(store.data().fuel.left());
         let error = match answer {
             Ok((None,)) => return Ok((Verdict::Accepted, INSTANCE_PRICE + used)),
             Ok((Some(reason),)) => {
                 let used = used + reason.len() as u64;
                 return Ok((Verdict::Refused(cut(reason)), INSTANCE_PRICE + used));
             }
-            Err(error) => error,
+            Err(error) => store.data().fuel.explain(error),
         };
         let trap = match error.downcast_ref::<Trap>().copied() {
             _ if error.is::<StackEnd>() => Some(Trap::StackOverflow),
@@ -163,8 +172,8 @@ impl CommitRule {
             CallError::Fault(fault) => return Err(fault),
         }
         let traced = buffer.as_ref().map_or(&[][..], |buffer| buffer.as_le_slice(&store));
-        let reason = failure(trap, traced, store.data().has_refused);
-        // The engine knows the exact fuel only at this trap.
+        let reason = failure(trap, traced, store.data().memory.has_refused);
+        // The counter has the exact fuel only at this trap.
         let used = if trap == Some(Trap::UnreachableCodeReached) { used } else { granted };
         Ok((Verdict::Failed(cut(reason)), INSTANCE_PRICE + used))
     }

@@ -196,20 +196,30 @@ impl From<ModuleEngine> for Codegen {
     }
 }
 
-/// An engine, and the stack for which its code is compiled.
+/// An engine, and the stack and prices for which its code is compiled.
 pub(super) struct Target {
     pub engine: Engine,
     pub stack: Stack,
+    /// The prices by which the code counts its fuel. `None` if a deadline bounds it instead.
+    pub prices: Option<&'static PriceList>,
 }
 
 impl Target {
     pub fn new(purpose: Purpose, codegen: Codegen, level: Level) -> wasmtime::Result<Self> {
-        Ok(Self { engine: engine(purpose, codegen, level)?, stack: Stack::of(purpose, level) })
+        Ok(Self::on(engine(purpose, codegen, level)?, purpose, level))
     }
 
     /// Returns this engine with the stack of a later level that shares it.
     pub fn shared_with(&self, purpose: Purpose, level: Level) -> Self {
-        Self { engine: self.engine.clone(), stack: Stack::of(purpose, level) }
+        Self::on(self.engine.clone(), purpose, level)
+    }
+
+    fn on(engine: Engine, purpose: Purpose, level: Level) -> Self {
+        let prices = match purpose {
+            Purpose::Apply | Purpose::Rule(_) => Some(PriceList::of(level)),
+            Purpose::Read(_) => None,
+        };
+        Self { engine, stack: Stack::of(purpose, level), prices }
     }
 }
 
@@ -237,23 +247,27 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
     config.wasm_features(features::of_engines(), true);
     config.shared_memory(false);
 
-    // Outcome: the end of the stack, and the fuel for each instruction.
+    // Outcome: the end of the stack.
     let is_for_rules = matches!(purpose, Purpose::Rule(_));
     let Stack { native_bytes, .. } = Stack::of(purpose, level);
     // No call is asynchronous, but the engine compares both sizes.
     config.max_wasm_stack(native_bytes).async_stack_size(native_bytes);
+    // Outcome: the code counts its own fuel, because each release of the engine counts differently.
+    config.consume_fuel(false);
     match purpose {
         Purpose::Apply | Purpose::Rule(_) => {
-            config.consume_fuel(true);
-            config.operator_cost(PriceList::of(level).instructions());
             // Time must not decide an outcome.
             config.epoch_interruption(false);
+            // The optimiser would move work out of a loop's branch that never runs, and so is never
+            // paid.
+            // SAFETY: the flag only turns an optimisation off.
+            #[allow(unsafe_code)]
+            unsafe {
+                config.cranelift_flag_set("enable_licm", "false");
+            }
         }
-        Purpose::Read(_) => {
-            // Reads are bounded by time. Counting fuel would only slow them down.
-            config.consume_fuel(false);
-            config.epoch_interruption(true);
-        }
+        // Reads are bounded by time. Counting fuel would only slow them down.
+        Purpose::Read(_) => _ = config.epoch_interruption(true),
     }
 
     // Outcome: memory slots are reserved ahead, so growing a memory never fails because the machine

@@ -18,6 +18,7 @@ use super::abi::CheckPage;
 use super::call::{Call, Effects, EntryContext, Mode};
 use super::call_error::{CallError, Fault, ImportError};
 use super::exports::Exports;
+use super::fuel::{self, Fuel};
 use super::module::{Code, Module};
 use super::module_log::Origin;
 use super::native;
@@ -316,7 +317,7 @@ impl EntryRun {
         let (lsn, index) = (context.lsn.0, context.index);
         let at = At { lsn, index, export: mode.export(), origin, command };
         let module = Arc::clone(&self.module);
-        let exports = &module.compiled()?.apply.exports;
+        let program = &module.compiled()?.apply;
         let granted = self.limits.fuel.min(self.fuel_left);
         self.lacked_room = false;
         self.tracer.iter().for_each(|tracer| tracer.begin(at.export, granted));
@@ -327,12 +328,15 @@ impl EntryRun {
         live.store.data_mut().log.take_if(|_| self.is_trial);
         overlay.savepoint();
         live.store.data_mut().begin(mode, std::mem::take(overlay), context);
-        let fuelled = live.store.set_fuel(granted);
-        let answer = fuelled.and_then(|()| call(&mut live, exports));
+        live.store.data_mut().fuel = Fuel::new(granted);
+        let answer = call(&mut live, &program.exports);
         let effects;
         (*overlay, effects) = live.store.data_mut().end();
         let event_bytes = live.store.data().event_bytes + EVENT_BYTES * effects.events.len();
-        let left = live.store.get_fuel().unwrap_or_default();
+        let left = match &answer {
+            Err(error) if program.charges_hidden_work && fuel::hides_work(error) => 0,
+            _ => live.store.data().fuel.left(),
+        };
         self.fuel_left -= granted.saturating_sub(left);
 
         let rejection = match answer {

@@ -19,8 +19,8 @@ pub(super) mod watch;
 
 use bytes::Bytes;
 use quorate_wire::{Writer, pack_pair, unpack_keys};
+use wasmtime::StoreContextMut;
 use wasmtime::component::{LinkerInstance, WasmList, WasmStr};
-use wasmtime::{StoreContextMut, Trap};
 
 use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
@@ -365,14 +365,14 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
 fn asked(cx: &Cx<'_>, name: &'static str, data: impl FnOnce(&Cx<'_>) -> Data) {
     crate::logging::cost("host-call");
     if let Some(tracer) = &cx.data().tracer {
-        tracer.asked(name, cx.get_fuel().unwrap_or_default(), data(cx));
+        tracer.asked(name, cx.data().fuel.left(), data(cx));
     }
 }
 
 /// Records the result of an import, if the call has a tracer.
 fn given(cx: &Cx<'_>, data: impl FnOnce() -> Data) {
     if let Some(tracer) = &cx.data().tracer {
-        tracer.given(cx.get_fuel().unwrap_or_default(), data());
+        tracer.given(cx.data().fuel.left(), data());
     }
 }
 
@@ -431,7 +431,6 @@ fn charge(
         return Ok(());
     }
     let prices = &cx.data().prices;
-    let left = cx.get_fuel()?.checked_sub(work(prices) + bytes as u64 * prices.byte);
-    cx.set_fuel(left.unwrap_or(0))?;
-    if left.is_some() { Ok(()) } else { Err(Trap::OutOfFuel.into()) }
+    let units = work(prices) + bytes as u64 * prices.byte;
+    Ok(cx.data_mut().fuel.pay(units)?)
 }

@@ -16,6 +16,7 @@ use super::call_error::{CallError, Fault};
 use super::commit_rule::CommitRule;
 use super::dialect::Dialect;
 use super::engine::{MEMORY_BYTES_MAX, Target};
+use super::fuel::Fuel;
 use super::idle::Idle;
 use super::imports::space::SPACE;
 use super::interfaces::{self, Needs};
@@ -317,11 +318,7 @@ impl Module {
         let (apply, mut needs) = compile(apply)?;
         let widest = Limits { fuel: DESCRIBE_FUEL, memory_bytes: MEMORY_BYTES_MAX };
         let mut live = start(&apply, &widest, None)?;
-        let left = live
-            .store
-            .get_fuel()
-            .map_err(|error| Fault(format!("cannot read the fuel: {error:#}")))?;
-        if START_FUEL - left > START_FUEL_USED_MAX {
+        if START_FUEL - live.store.data().fuel.left() > START_FUEL_USED_MAX {
             return Err(LoadError::Invalid("it uses too much fuel to start".to_owned()));
         }
         let typed = apply.exports.check_types(&mut live);
@@ -412,8 +409,7 @@ fn describe(
     lsn: Lsn,
 ) -> Result<Vec<u8>, LoadError> {
     if live.store.data().metered {
-        let fuel = live.store.set_fuel(limits.fuel);
-        fuel.map_err(|error| Fault(format!("cannot set the fuel: {error:#}")))?;
+        live.store.data_mut().fuel = Fuel::new(limits.fuel);
     }
     // The context differs in each call, so that a description which depends on it differs too.
     let (caller, seed) = (Caller::HOST, [lsn.0 as u8; 32]);

@@ -15,15 +15,15 @@ use super::call_error::ImportError;
 use super::dialect::{Dialect, Imports};
 use super::engine::{MEMORY_BYTES_MAX, Stack};
 use super::exports::{self, Exports};
+use super::fuel::Fuel;
 use super::interfaces::MACHINE;
 use super::module::Host;
 use super::module_log::ModuleLog;
 use super::prices::Prices;
-use crate::types::Cancel;
+use crate::types::{Cancel, Feature};
 
-/// The fuel for starting an instance: about a second. It is the same for all modules. How much of
-/// it is used differs a little between systems (memory is copied or mapped), so it must never
-/// decide an outcome. A module that uses a noticeable part of it is refused when it is loaded.
+/// The fuel for starting an instance: about a second. It is the same for all modules, and no
+/// command pays for it. A module that uses a noticeable part of it is refused when it is loaded.
 pub(super) const START_FUEL: u64 = 1 << 31;
 /// The maximum part of [`START_FUEL`] that a module may use.
 pub(super) const START_FUEL_USED_MAX: u64 = START_FUEL / 64;
@@ -48,6 +48,8 @@ type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>
 pub(super) struct Program {
     pre: InstancePre<Call>,
     prices: Prices,
+    /// True if a call pays its whole grant when its trap hides the work that it has done.
+    pub charges_hidden_work: bool,
     pub stack: Stack,
     pub log: ModuleLog,
     pub exports: Exports,
@@ -129,7 +131,9 @@ impl Program {
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
         let stack = host.target.stack.with(*findings);
-        Ok(Self { pre, prices, stack, log: host.log.clone(), exports })
+        let charges_hidden_work =
+            host.target.prices.is_some_and(|prices| prices.since.has(Feature::PaidTraps));
+        Ok(Self { pre, prices, charges_hidden_work, stack, log: host.log.clone(), exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
@@ -145,10 +149,11 @@ impl Program {
         store.limiter(|call| &mut call.memory);
         store.set_hostcall_fuel(HANDED_BYTES_MAX);
         match end {
-            None => store.set_fuel(START_FUEL)?,
+            None => store.data_mut().fuel = Fuel::new(START_FUEL),
             Some(end) => end_at(&mut store, end),
         }
-        let instance = self.stack.run(|| self.pre.instantiate(&mut store))?;
+        let instance = self.stack.run(|| self.pre.instantiate(&mut store));
+        let instance = instance.map_err(|error| store.data().fuel.explain(error))?;
         Ok(RunningInstance {
             store,
             instance,
@@ -178,7 +183,7 @@ impl RunningInstance {
             Some(function) => function,
             None => *self.apply.insert(self.instance.get_typed_func(&mut self.store, export)?),
         };
-        self.stack.run(|| function.call(&mut self.store, (command,))).map(|(answer,)| answer)
+        self.run(function, (command,)).map(|(answer,)| answer)
     }
 
     /// Calls `evaluate`. Looks the function up only once, because the lookup compares all its
@@ -215,7 +220,16 @@ impl RunningInstance {
         R: ComponentNamedList + Lift,
     {
         let function = self.instance.get_typed_func::<P, R>(&mut self.store, export)?;
-        self.stack.run(|| function.call(&mut self.store, params))
+        self.run(function, params)
+    }
+
+    fn run<P, R>(&mut self, function: TypedFunc<P, R>, params: P) -> wasmtime::Result<R>
+    where
+        P: ComponentNamedList + Lower,
+        R: ComponentNamedList + Lift,
+    {
+        let result = self.stack.run(|| function.call(&mut self.store, params));
+        result.map_err(|error| self.store.data().fuel.explain(error))
     }
 
     /// Returns a function of an exported interface.

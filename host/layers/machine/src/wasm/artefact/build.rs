@@ -7,14 +7,14 @@
 use std::sync::Arc;
 
 use wasmtime::component::Component;
-use wasmtime::{Engine, OptLevel, Trap};
+use wasmtime::{CodeBuilder, Engine, OptLevel, Trap};
 
 use super::functions::CompiledFunctions;
 use super::invalid;
 use crate::wasm::call_error::Fault;
-use crate::wasm::depth::{self, Counted};
 use crate::wasm::engine::Target;
 use crate::wasm::frames;
+use crate::wasm::instrument::{Counters, INTRINSICS_IMPORT, ValidFile};
 use crate::wasm::module::LoadError;
 
 /// A way to compile a file.
@@ -26,7 +26,8 @@ pub(super) enum Build {
     Strict(Findings),
 }
 
-/// The facts about a build that are known only while it is made. Code without a counter has none.
+/// The facts about a build that are known only while it is made. Only code with a counter of depth
+/// has any.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::wasm) struct Findings {
     /// The counter traps by a cast, because the code can meet a null reference itself.
@@ -48,13 +49,13 @@ impl Findings {
     };
 
     /// Returns the findings that need no compilation.
-    pub(super) fn of_file(target: &Target, bytes: &[u8]) -> Result<Self, LoadError> {
-        let Some(limit) = target.stack.limit else { return Ok(Self::NONE) };
-        depth::count_in_component(bytes, limit, false).map(|it| Self::of(&it)).map_err(invalid)
-    }
-
-    fn of(&Counted { counter_casts, needs_charges, sinks_work, .. }: &Counted) -> Self {
-        Self { counter_casts, has_large_frames: false, needs_charges, sinks_work }
+    pub(super) fn of_file(file: &ValidFile<'_>) -> Self {
+        Self {
+            counter_casts: file.counter_casts(),
+            has_large_frames: false,
+            needs_charges: file.measures().any(|function| function.needs_charges),
+            sinks_work: file.measures().any(|function| function.sinks_work),
+        }
     }
 
     /// Returns the trap that only the counter of depth causes.
@@ -102,25 +103,34 @@ pub(super) fn compile(
     build: Build,
     functions: Option<&Arc<CompiledFunctions>>,
 ) -> Result<(MachineCode, Vec<u8>), LoadError> {
-    let counted = target.stack.limit.map(|limit| {
-        depth::count_in_component(bytes, limit, build != Build::Plain).map(|it| (it, limit))
+    let counted = target.prices.map(|prices| -> wasmtime::Result<_> {
+        let file = ValidFile::new(bytes)?;
+        let source = file.with_counters(Counters {
+            instruction_fuel: prices.instructions,
+            depth_limit: target.stack.limit,
+            is_charged: build != Build::Plain,
+        })?;
+        Ok((file, source))
     });
     let counted = counted.transpose().map_err(invalid)?;
-    let source = counted.as_ref().map_or(bytes, |(counted, _)| &counted.file);
 
     let attempt = |may_optimise| -> Result<(MachineCode, Vec<u8>), LoadError> {
         let compiler = compiler(&target.engine, may_optimise, functions)?;
-        let mut packed = compiler.precompile_component(source).map_err(invalid)?;
+        let packed = match &counted {
+            Some((_, source)) => compile_counted(&compiler, source),
+            None => compiler.precompile_component(bytes),
+        };
+        let mut packed = packed.map_err(invalid)?;
         let component = load(&target.engine, &packed).map_err(invalid)?;
         let mut findings = Findings::NONE;
-        if let Some((counted, limit)) = &counted {
-            let needed = frames::stack_needed(&component, bytes, &counted.weights, *limit);
+        if let (Some((file, _)), Some(limit)) = (&counted, target.stack.limit) {
+            let needed = frames::stack_needed(&component, bytes, &file.weights(), limit);
             if needed.is_none() {
                 // An overflow would still be no outcome.
                 crate::logging::warn!("cannot read the frames of a module's machine code");
             }
             let has_large_frames = needed.is_some_and(|bytes| bytes > limit.stack_bytes() as u64);
-            findings = Findings { has_large_frames, ..Findings::of(counted) };
+            findings = Findings { has_large_frames, ..Findings::of_file(file) };
         }
         packed.push(findings.pack());
         Ok((MachineCode { component, findings }, packed))
@@ -138,6 +148,19 @@ pub(super) fn compile(
          stack or time than its limits allow; it has the same results, and may run more slowly"
     );
     attempt(false)
+}
+
+/// Compiles the result of [`ValidFile::with_counters`].
+fn compile_counted(compiler: &Engine, counted: &[u8]) -> wasmtime::Result<Vec<u8>> {
+    let mut builder = CodeBuilder::new(compiler);
+    // SAFETY: only the added code reaches the intrinsics, and it touches only the first eight bytes
+    // of the store's data. Counted code runs in stores of `Call` and of `RuleCall`, and both assert
+    // that they begin with a `Fuel`.
+    #[allow(unsafe_code)]
+    unsafe {
+        builder.expose_unsafe_intrinsics(INTRINSICS_IMPORT);
+    }
+    builder.wasm_binary(counted, None)?.compile_component_serialized()
 }
 
 /// Returns an engine for one compilation. An engine's compiler keeps the memory that the largest

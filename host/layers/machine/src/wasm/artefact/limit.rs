@@ -160,8 +160,7 @@ mod tests {
         let target = Target::new(Purpose::Apply, Codegen::Native, Level::NEWEST).unwrap();
         let digest = |build: u8| ModuleDigest([build; 32]);
         let file = |build, extension| {
-            super::super::path(&target.engine, digest(build), folder.path())
-                .with_extension(extension)
+            super::super::path(&target, digest(build), folder.path()).with_extension(extension)
         };
         let write = |build: u8, extension, bytes| {
             let file = fs::File::create(file(build, extension)).unwrap();

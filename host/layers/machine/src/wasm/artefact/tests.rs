@@ -23,12 +23,12 @@ fn keep(target: &Target, bytes: &[u8], directory: &Path) -> PathBuf {
     let digest = ModuleDigest::of(bytes);
     let cache = Cache { directory, limits: &Default::default(), rule_settings: Vec::new() };
     component(target, digest, bytes, Some(&cache)).unwrap();
-    path(&target.engine, digest, directory).with_extension(FUNCTIONS)
+    path(target, digest, directory).with_extension(FUNCTIONS)
 }
 
 /// Returns the number of functions that are compiled, and checks that the cache changes no byte.
 fn newly_compiled(target: &Target, bytes: &[u8], directory: &Path) -> usize {
-    let functions = earlier_functions(&target.engine, bytes, directory).unwrap();
+    let functions = earlier_functions(target, bytes, directory).unwrap();
     let compiled = compile(target, bytes, Build::Plain, Some(&functions)).unwrap().1;
     assert!(compiled == compile(target, bytes, Build::Plain, None).unwrap().1);
     functions.count_new()
@@ -49,8 +49,7 @@ fn a_module_keeps_its_functions_after_its_predecessor_is_removed() {
     let [first, second, third] = [[3, 5], [3, 7], [3, 11]].map(|it| multiplying_by(&it));
     let removed = keep(&target, &first, directory.path());
     keep(&target, &second, directory.path());
-    sweep(directory.path(), [&target.engine].into_iter(), &[ModuleDigest::of(&second)].into())
-        .unwrap();
+    sweep(directory.path(), [&target].into_iter(), &[ModuleDigest::of(&second)].into()).unwrap();
     assert!(!removed.exists());
     assert_eq!(newly_compiled(&target, &third, directory.path()), 1);
 }

@@ -1,6 +1,6 @@
-//! Adds fuel and checks of fuel where the engine's own let time grow without them.
+//! Adds fuel and checks of fuel where the usual ones let time grow without them.
 //!
-//! The engine checks the fuel at the start of each function and loop. That leaves two gaps:
+//! Code checks its fuel at the start of each function and loop. That leaves two gaps:
 //!
 //! - A `loop` costs no fuel, but its check takes time. So one unit can pay for a whole function of
 //!   empty loops.
@@ -18,10 +18,13 @@ const FREE_LOOPS_MAX: u32 = 16;
 /// checks. Times the limit of depth, this bounds what a call can run beyond its fuel.
 const UNCHECKED_INSTRUCTIONS_MAX: u64 = 256;
 
-/// `nop`, which costs one unit.
-const PAYMENT: &[u8] = &[0x01];
-/// `loop end`, which costs nothing.
-const CHECK: &[u8] = &[0x03, 0x40, 0x0b];
+/// An addition after an instruction.
+pub(in crate::wasm) enum Charge {
+    /// One unit of fuel.
+    Payment,
+    /// A check of the fuel, which costs nothing.
+    Check,
+}
 
 /// The longest path to the end of a function that passes no check. A call counts as one, because
 /// each function and each import begins with a check.
@@ -66,7 +69,6 @@ impl Tail {
             Operator::Return => self.branch(open_blocks - 1),
             _ => {}
         }
-        // Features that the engine will refuse have blocks too, such as `try_table`.
         self.blocks.resize(open_blocks as usize, 0);
 
         let leaves = matches!(
@@ -90,29 +92,30 @@ impl Tail {
 }
 
 /// The additions to one function.
-pub(super) struct Charges {
+#[derive(Clone, Copy)]
+pub(in crate::wasm) struct Charges {
     checks_after_calls: bool,
     free_loops: u32,
 }
 
 impl Charges {
-    pub fn new(tail: &Tail, weight: Option<u32>) -> Self {
+    pub(super) fn new(tail: &Tail, weight: Option<u32>) -> Self {
         let is_long = |weight| tail.instructions > UNCHECKED_INSTRUCTIONS_MAX * u64::from(weight);
         Self { checks_after_calls: weight.is_some_and(is_long), free_loops: 0 }
     }
 
-    /// Returns the code that must follow the function's next instruction.
-    pub fn after(&mut self, operator: &Operator<'_>) -> Option<&'static [u8]> {
+    /// Returns the addition that must follow the function's next instruction.
+    pub fn after(&mut self, operator: &Operator<'_>) -> Option<Charge> {
         use Operator::{Block, Drop, Else, End, Loop, Nop, Return, Unreachable};
         match operator {
             Loop { .. } => {
                 self.free_loops += 1;
-                (self.free_loops > FREE_LOOPS_MAX).then_some(PAYMENT)
+                (self.free_loops > FREE_LOOPS_MAX).then_some(Charge::Payment)
             }
             Block { .. } | Drop | Else | End | Nop | Return | Unreachable => None,
             _ => {
                 self.free_loops = 0;
-                (self.checks_after_calls && super::is_call(operator)).then_some(CHECK)
+                (self.checks_after_calls && super::is_call(operator)).then_some(Charge::Check)
             }
         }
     }

@@ -1,43 +1,27 @@
 #![allow(clippy::unwrap_used)]
 
-use wasmtime::{Instance, Module, Store, Trap};
+use wasmtime::Trap;
 
-use super::*;
 use crate::types::Level;
-use crate::wasm::engine::{Codegen, Purpose, Stack, engine};
+use crate::wasm::engine::{Codegen, Purpose};
+use crate::wasm::instrument::testing::{CODEGENS, CountedProgram};
 
 const FUEL: u64 = 1 << 40;
-const CODEGENS: [Codegen; 3] = [Codegen::Native, Codegen::Unoptimised, Codegen::Interpreted];
 
 /// A function from a number to a number, on one engine.
-struct Program {
-    module: Module,
-    stack: Stack,
-}
+struct Program(CountedProgram);
 
 impl Program {
     fn new(text: &str, purpose: Purpose, codegen: Codegen, level: Level) -> Self {
-        let plain = wat::parse_str(text).unwrap();
-        let stack = Stack::of(purpose, level);
-        let count = |limit| count_in_module(&plain, limit, false, &mut Counted::default()).unwrap();
-        let bytes = stack.limit.map_or(plain.clone(), count);
-        let module = Module::new(&engine(purpose, codegen, level).unwrap(), bytes).unwrap();
-        Self { module, stack }
+        let signature = r#"(param "n" u64) (result u64)"#;
+        Self(CountedProgram::new(text, &["f"], signature, (purpose, codegen, level)))
     }
 
     /// Calls the function several times in one instance. Returns its last result and all fuel.
     fn run(&self, arguments: &[u64]) -> Result<(u64, u64), Trap> {
-        let mut store = Store::new(self.module.engine(), ());
-        store.set_fuel(FUEL).unwrap();
-        let instance = Instance::new(&mut store, &self.module, &[]).unwrap();
-        let function = instance.get_typed_func::<u64, u64>(&mut store, "f").unwrap();
-        store.set_fuel(FUEL).unwrap();
-        let mut last = 0;
-        for argument in arguments {
-            let result = self.stack.enter(|| function.call(&mut store, *argument));
-            last = result.map_err(|error| *error.downcast_ref::<Trap>().unwrap())?;
-        }
-        Ok((last, FUEL - store.get_fuel().unwrap()))
+        let calls: Vec<_> = arguments.iter().map(|argument| (*argument,)).collect();
+        let (result, fuel) = self.0.run("f", &calls, FUEL);
+        result.map(|(last,)| (last, fuel))
     }
 
     /// Returns the least depth that fails, with its trap.
@@ -114,22 +98,4 @@ fn the_counter_changes_no_result_costs_no_fuel_and_is_back_after_each_way_out() 
     let plain = run(Codegen::Native, Level::SEVENTH).unwrap();
     assert_eq!(run(Codegen::Native, Level::EIGHTH), Ok(plain));
     assert_eq!(run(Codegen::Unoptimised, Level::EIGHTH), Ok(plain));
-}
-
-#[test]
-fn a_module_cannot_name_the_counter() {
-    let text = "(module (func (global.set 0 (i64.const 0))))";
-    let file = wat::parse_str(text).unwrap();
-    let refusal =
-        count_in_module(&file, DepthLimit(9), false, &mut Counted::default()).unwrap_err();
-    assert!(refusal.to_string().contains("unknown global"), "{refusal}");
-}
-
-#[test]
-fn a_block_of_a_refused_feature_does_not_confuse_the_counter() {
-    let plain = wat::parse_str("(module (func (try_table) return))").unwrap();
-    let limit = Stack::of(Purpose::Apply, Level::NEWEST).limit.unwrap();
-    let counted = count_in_module(&plain, limit, true, &mut Counted::default());
-    let engine = engine(Purpose::Apply, Codegen::Native, Level::NEWEST).unwrap();
-    assert!(counted.and_then(|bytes| Module::new(&engine, bytes)).is_err());
 }

@@ -35,7 +35,6 @@ fn the_size_of_a_frame_foretells_the_depth_at_which_the_native_stack_ends() {
             let frame = sizes(&component).next().unwrap().unwrap() as usize;
             let trap_at = |depth: usize| {
                 let mut store = Store::new(&engine, ());
-                store.set_fuel(u64::MAX).unwrap();
                 let instance = Linker::new(&engine).instantiate(&mut store, &component).unwrap();
                 let down = instance.get_typed_func::<(u32,), ()>(&mut store, "down").unwrap();
                 let error = down.call(&mut store, (depth as u32,)).err();

@@ -56,7 +56,7 @@ fn judge(
         );
         (Verdict::Failed(reason), 0)
     } else {
-        let left = if cx.data().metered { cx.get_fuel()? } else { u64::MAX };
+        let left = if cx.data().metered { cx.data().fuel.left() } else { u64::MAX };
         let Call { context, space, .. } = cx.data();
         let judged = context.judge(space, &rule.to_str(&cx)?, &change.to_str(&cx)?, &pairs, left);
         judged.map_err(ImportError::Fault)?

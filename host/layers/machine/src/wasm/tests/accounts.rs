@@ -111,7 +111,7 @@ where
     let component = Component::new(&engine, wat::parse_str(PROXY).unwrap()).unwrap();
     let call = Call::new("proxy".into(), Bytes::new(), &Limits::default(), true);
     let mut store = Store::new(&engine, call);
-    store.set_fuel(1_000_000).unwrap();
+    store.data_mut().fuel = crate::wasm::fuel::Fuel::new(1_000_000);
     let instance = crate::wasm::interfaces::linker(&engine)
         .unwrap()
         .instantiate(&mut store, &component)

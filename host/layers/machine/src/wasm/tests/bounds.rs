@@ -8,11 +8,11 @@ use quorate_wire::Limits;
 
 use super::engines::{CODEGENS, apply, entry, installed, judge, runtime_of};
 use crate::types::{Level, Outcome, Rejection};
-use crate::wasm::depth::{self, DepthLimit};
+use crate::wasm::instrument::ValidFile;
 use crate::wasm::testing::hostile::{guest_running, rule_running};
 use crate::wasm::testing::rules::replaced;
 use crate::wasm::testing::{PREFIX, description, guest, guest_with, runtime};
-use crate::wasm::{Codegen, CompilePriority, EntryRun, STACK_BYTES, Verdict, thread_time};
+use crate::wasm::{Codegen, CompilePriority, EntryRun, Verdict, thread_time};
 
 const ABORTED: Outcome = Outcome::Rejected(Rejection::Aborted);
 const OUT_OF_FUEL: Outcome = Outcome::Rejected(Rejection::OutOfFuel);
@@ -137,6 +137,27 @@ fn a_row_of_empty_loops_costs_fuel_from_level_9_on() {
 }
 
 #[test]
+fn a_trap_of_the_processor_pays_the_whole_grant_from_level_10_on() {
+    let left = |level, ending: &str| {
+        let file = guest_running("", &format!("{} {ending}", repeated(100_000, "")));
+        let (outcome, left, _) = frugal(Codegen::Native, level, &file);
+        assert_eq!(outcome, ABORTED, "{ending} at level {level}");
+        left
+    };
+    for ending in
+        ["(drop (i32.load (i32.const -8)))", "(drop (i32.div_u (i32.const 1) (local.get $n)))"]
+    {
+        assert!(left(Level::NINTH, ending) > 999_000, "{ending}: logs have this outcome");
+        assert_eq!(left(Level::TENTH, ending), 0, "{ending}");
+    }
+
+    // The count of a panic is exact.
+    let after_panic = left(Level::TENTH, "(unreachable)");
+    assert!((499_000..500_000).contains(&after_panic), "{after_panic}");
+    assert_eq!(left(Level::NINTH, "(unreachable)"), after_panic);
+}
+
+#[test]
 fn a_recursion_that_unwinds_ends_with_its_fuel_from_level_9_on() {
     // Only a fuel check can keep the last frame from its trap.
     let tail = "(drop (i32.const 0))".repeat(4000);
@@ -157,8 +178,7 @@ fn only_a_long_path_without_a_check_to_the_end_of_a_function_is_charged() {
     let is_charged = |code: &str| {
         let file =
             guest_running(&format!("(func $f (call $f) {})", code.replace("LONG", &long)), "");
-        let limit = DepthLimit::of_earlier_stack(STACK_BYTES);
-        depth::count_in_component(&file, limit, false).unwrap().needs_charges
+        ValidFile::new(&file).unwrap().measures().any(|function| function.needs_charges)
     };
     for code in [
         "LONG (br_if 0 (i32.const 1)) (call $f)",
@@ -217,8 +237,7 @@ fn each_way_of_a_long_computation_into_a_loop_is_found() {
             ),
             "",
         );
-        let limit = DepthLimit::of_earlier_stack(STACK_BYTES);
-        depth::count_in_component(&file, limit, false).unwrap().sinks_work
+        ValidFile::new(&file).unwrap().measures().any(|function| function.sinks_work)
     };
     let (long, half) = (product(150), product(75));
     let (set, used) = ("(local.set $arg)", "(loop (i32.store (i32.const 0) (local.get $arg)))");

@@ -90,7 +90,6 @@ fn mistakes_with_the_component_model_end_the_command_and_are_no_fault_of_the_fro
     let component = Component::new(&engine, wat::parse_str(MISTAKES).unwrap()).unwrap();
     for export in ["wrong-type", "unknown-handle", "own-export"] {
         let mut store = Store::new(&engine, ());
-        store.set_fuel(1_000_000).unwrap();
         let instance = Linker::new(&engine).instantiate(&mut store, &component).unwrap();
         let function = instance.get_typed_func::<(), ()>(&mut store, export).unwrap();
         let ended = CallError::from(function.call(&mut store, ()).unwrap_err());

@@ -1,0 +1,122 @@
+//! Finds the bulk instructions whose length is a constant, because a cheap one checks no fuel.
+//!
+//! Optimised code writes such a length directly before the instruction. Code without optimisation
+//! passes it through variables. A variable keeps its constant until a loop begins, or until a block
+//! ends in which a branch could skip the assignment.
+
+use std::collections::BTreeMap;
+
+use wasmparser::{FuncValidator, Operator, ValidatorResources};
+
+use super::function::bulk_fuel;
+
+/// The flow of constants through one function.
+pub(super) struct Constants {
+    operands: Vec<Option<u32>>,
+    /// The variables that were assigned since the last loop began.
+    variables: BTreeMap<u32, Option<u32>>,
+    /// The index from which on all other variables are still zero. `None` after a loop has begun.
+    zeros_from: Option<u32>,
+    /// The variables that have got a constant, in this order.
+    assigned: Vec<u32>,
+    /// For each open block, the length of `assigned` at the first branch to its end.
+    first_branches: Vec<Option<usize>>,
+    /// The length of each bulk instruction so far, if it is known.
+    pub bulk_lengths: Vec<Option<u32>>,
+}
+
+impl Constants {
+    pub fn new(parameters: u32) -> Self {
+        Self {
+            operands: Vec::new(),
+            variables: BTreeMap::new(),
+            zeros_from: Some(parameters),
+            assigned: Vec::new(),
+            first_branches: vec![None],
+            bulk_lengths: Vec::new(),
+        }
+    }
+
+    /// Follows an instruction that `validator` has not seen yet.
+    pub fn follow(
+        &mut self,
+        validator: &FuncValidator<ValidatorResources>,
+        operator: &Operator<'_>,
+    ) -> wasmparser::Result<()> {
+        // The results of the previous instruction are unknown, unless it has pushed them.
+        self.operands.resize(validator.operand_stack_height() as usize, None);
+        let last_operand = self.operands.last().copied().flatten();
+        if bulk_fuel(operator).is_some() {
+            self.bulk_lengths.push(last_operand);
+        }
+
+        match *operator {
+            Operator::I32Const { value } => self.operands.push(Some(value.cast_unsigned())),
+            Operator::LocalGet { local_index } => self.operands.push(self.read(local_index)),
+            Operator::LocalSet { local_index } | Operator::LocalTee { local_index } => {
+                self.variables.insert(local_index, last_operand);
+                if last_operand.is_some() {
+                    self.assigned.push(local_index);
+                }
+            }
+            // These pass their operands on.
+            Operator::Block { .. } | Operator::If { .. } | Operator::BrIf { .. } => {}
+            _ => {
+                let (taken, _) = operator.operator_arity(validator).unwrap_or_default();
+                self.operands.truncate(self.operands.len().saturating_sub(taken as usize));
+            }
+        }
+        self.follow_blocks(operator)
+    }
+
+    fn follow_blocks(&mut self, operator: &Operator<'_>) -> wasmparser::Result<()> {
+        match operator {
+            Operator::Block { .. } => self.first_branches.push(None),
+            Operator::If { .. } => self.first_branches.push(Some(self.assigned.len())),
+            Operator::Loop { .. } => {
+                self.variables.clear();
+                self.zeros_from = None;
+                // A branch to a loop goes to its start, and so skips nothing.
+                self.first_branches.push(Some(usize::MAX));
+            }
+            Operator::Else => self.forget_skipped(),
+            Operator::End => {
+                self.forget_skipped();
+                self.first_branches.pop();
+            }
+            Operator::Br { relative_depth }
+            | Operator::BrIf { relative_depth }
+            | Operator::BrOnNull { relative_depth }
+            | Operator::BrOnNonNull { relative_depth }
+            | Operator::BrOnCast { relative_depth, .. }
+            | Operator::BrOnCastFail { relative_depth, .. } => self.branch(*relative_depth),
+            Operator::BrTable { targets } => {
+                self.branch(targets.default());
+                for target in targets.targets() {
+                    self.branch(target?);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn read(&self, variable: u32) -> Option<u32> {
+        let is_zero = self.zeros_from.is_some_and(|first| variable >= first);
+        self.variables.get(&variable).copied().unwrap_or(is_zero.then_some(0))
+    }
+
+    fn branch(&mut self, depth: u32) {
+        if let Some(first) = self.first_branches.iter_mut().rev().nth(depth as usize) {
+            first.get_or_insert(self.assigned.len());
+        }
+    }
+
+    /// Forgets the assignments that a branch to the end of the innermost block skips.
+    fn forget_skipped(&mut self) {
+        let Some(&Some(kept)) = self.first_branches.last() else { return };
+        for variable in self.assigned.drain(kept.min(self.assigned.len())..) {
+            self.variables.insert(variable, None);
+        }
+    }
+}
