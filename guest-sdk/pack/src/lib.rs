@@ -74,12 +74,14 @@ pub fn component(core: &[u8]) -> Result<Vec<u8>> {
             resolve.push_group(package).context("cannot read the interface of modules")?;
         let world = resolve.select_world(&[package], Some(world))?;
         let text = StringEncoding::UTF8;
-        wit_component::embed_component_metadata(&mut core, &resolve, world, text)?;
+        // The engines do not have that feature.
+        let canonical_names = false;
+        wit_component::embed_component_metadata(&mut core, &resolve, world, text, canonical_names)?;
     }
     ComponentEncoder::default()
         .validate(true)
         .module(&core)
-        .and_then(|mut encoder| encoder.encode())
+        .and_then(|encoder| encoder.encode())
         .context("the imports and exports do not fit the interface of modules or rules")
 }
 

@@ -262,8 +262,7 @@ impl From<wasmtime::Error> for CallError {
 /// and tests provoke some of them. If these errors were faults, one broken module would stop every
 /// frontend for good.
 fn breaks_the_abi(error: &wasmtime::Error) -> bool {
-    const TEXTS: [&str; 21] = [
-        "too much data is being copied",
+    const TEXTS: [&str; 20] = [
         "list pointer/length out of bounds",
         "list pointer is not aligned",
         "string pointer/length out of bounds",

@@ -52,6 +52,7 @@ const FEATURES: &[(Flags, &str, Judgement)] = &[
         Refused(LINEAR_MEMORY),
     ),
     (Flags::CUSTOM_DESCRIPTORS, "custom descriptors", Refused(LINEAR_MEMORY)),
+    (Flags::MULTIBYTE_ARRAY_ACCESS, "loads from arrays of bytes", Refused(LINEAR_MEMORY)),
     // Their results depend on the processor or on timing.
     (
         Flags::RELAXED_SIMD,
@@ -60,6 +61,7 @@ const FEATURES: &[(Flags, &str, Judgement)] = &[
     ),
     (Flags::THREADS, "threads (atomics or shared memory)", Refused(ONE_THREAD)),
     (Flags::SHARED_EVERYTHING_THREADS, "shared-everything threads", Refused(ONE_THREAD)),
+    (Flags::ACQUIRE_RELEASE_ATOMICS, "acquire-release atomics", Refused(ONE_THREAD)),
     // They leave a function without passing the counter of the stack's depth.
     (Flags::TAIL_CALL, "tail calls", Refused("build it without the target feature `tail-call`")),
     (Flags::EXCEPTIONS, "exceptions", Refused(NO_EXCEPTIONS)),
@@ -82,6 +84,7 @@ const FEATURES: &[(Flags, &str, Judgement)] = &[
     (Flags::CM_ASYNC, "asynchronous functions, streams or futures", Refused(SYNCHRONOUS)),
     (Flags::CM_ASYNC_STACKFUL, "asynchronous functions with a stack", Refused(SYNCHRONOUS)),
     (Flags::CM_MORE_ASYNC_BUILTINS, "further asynchronous built-ins", Refused(SYNCHRONOUS)),
+    (Flags::CM_FORWARD, "forwarding of streams or futures", Refused(SYNCHRONOUS)),
     (Flags::CM_THREADING, "threads in a component", Refused(ONE_THREAD)),
     // The interfaces of modules do not need these.
     (Flags::CM_ERROR_CONTEXT, "error contexts", Refused(PACK)),
@@ -91,6 +94,7 @@ const FEATURES: &[(Flags, &str, Judgement)] = &[
     (Flags::CM_GC, "garbage collection in a component", Refused(PACK)),
     (Flags::CM_MAP, "maps in an interface", Refused(PACK)),
     (Flags::CM_IMPLEMENTS, "names with `implements`", Refused(PACK)),
+    (Flags::CM_ACCESSORS, "getters and setters in an interface", Refused(PACK)),
     (Flags::CM_CANON_NAMES, "canonical names of interfaces", Refused(PACK)),
 ];
 

@@ -150,8 +150,8 @@ impl FunctionFacts {
         let mut operators = body.get_operators_reader()?;
         while !operators.eof() {
             let (operator, offset) = operators.read_with_offset()?;
-            let opcode = body.as_bytes()[offset - body.range().start];
-            depth.before(&validator, &operator, opcode, offset);
+            let position = usize::try_from(offset - body.range().start)?;
+            depth.before(&validator, &operator, body.as_bytes()[position], position);
             constants.follow(&validator, &operator)?;
             validator.op(offset, &operator)?;
             depth.after(&validator, &operator)?;

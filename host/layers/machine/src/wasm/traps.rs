@@ -46,6 +46,7 @@ pub(super) fn cause(trap: Trap) -> Option<Cause> {
         | Trap::ListOutOfBounds
         | Trap::InvalidDiscriminant
         | Trap::UnalignedPointer
+        | Trap::HostcallFuelExhausted
         // Wrong uses of asynchronous built-ins.
         | Trap::NoAsyncResult
         | Trap::AsyncDeadlock
@@ -64,6 +65,11 @@ pub(super) fn cause(trap: Trap) -> Option<Cause> {
         | Trap::ConcurrentFutureStreamOp
         | Trap::ReferenceCountOverflow
         | Trap::StreamOpTooBig
+        | Trap::ReadFromDroppedStream
+        | Trap::WriteToDroppedStream
+        | Trap::WriteToDroppedFuture
+        | Trap::LiftDroppedStream
+        | Trap::TaskReturnOrCancelSyncLifted
         | Trap::WaitableSyncAndAsync => Some(Cause::Code),
 
         // A deadline, the size of a heap, the interpreter's build, and the engine's own checks.

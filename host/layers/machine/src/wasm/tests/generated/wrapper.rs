@@ -104,9 +104,9 @@ fn with_first_module(component: &[u8], module: &[u8]) -> Vec<u8> {
         _ => None,
     });
     let range = range.unwrap();
-    let mut file = component[..range.start - 1].to_vec();
+    let mut file = component[..range.start as usize - 1].to_vec();
     module.encode(&mut file);
-    file.extend(&component[range.end..]);
+    file.extend(&component[range.end as usize..]);
     file
 }
 
@@ -120,7 +120,7 @@ fn driver(generated: &[u8]) -> String {
     for (at, (name, entity)) in types.as_ref().core_exports().unwrap().enumerate() {
         let name: String = name.bytes().map(|byte| format!("\\{byte:02x}")).collect();
         let item = match entity {
-            EntityType::Func(id) if types[id].is_final => {
+            EntityType::Func(id) | EntityType::FuncExact(id) if types[id].is_final => {
                 let function = types[id].unwrap_func();
                 let (Some(params), Some(results)) =
                     (list(function.params()), list(function.results()))
