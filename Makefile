@@ -291,5 +291,3 @@ bench: production ## the log and a service beside etcd; name=lake compares the c
 	@xtask/setup.sh $(if $(filter lake,$(name)),$(if $(findstring --only,$(args)),,rivals engines) lake,newest-etcd) >/dev/null
 	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked --profile production \
 		--target-dir $(target)/package -p quorate-tests --bin proof -- bench $(if $(filter lake,$(name)),--lake) $(args)
-
-include xtask/old-targets.mk

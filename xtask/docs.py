@@ -16,7 +16,6 @@ ROOT = Path(__file__).resolve().parent.parent
 README = ROOT / "README.md"
 INDEX = ROOT / "docs/README.md"
 API_PAGE = Path("docs/extend/api.md")
-RELEASED_PAGES = ROOT / "docs/released-pages.txt"
 API_PATH = re.compile(r"`(api/\S+\.html)`")
 LOCAL_LINK = re.compile(r"\]\(([^)#:\s]+)[)#]")
 INDEX_ENTRY = re.compile(r"- \[(.+?)\]\((.+?)\)")
@@ -67,13 +66,6 @@ def link_api_paths(page: Path) -> None:
     page.write_text(API_PATH.sub(r"[`\1`](../../\1)", page.read_text("utf-8")), "utf-8")
 
 
-def check_released_pages(site: Path) -> None:
-    lines = RELEASED_PAGES.read_text("utf-8").splitlines()
-    pages = [line for line in lines if not line.startswith("#")]
-    if gone := [page for page in pages if not (site / page).with_suffix(".html").is_file()]:
-        sys.exit(f"add redirects for these pages to docs/book.toml: {', '.join(gone)}")
-
-
 def build(folder: Path) -> None:
     source, site, files = folder / "src", folder / "site", linked_files()
     shutil.rmtree(source, ignore_errors=True)
@@ -85,7 +77,6 @@ def build(folder: Path) -> None:
     link_api_paths(source / API_PAGE)
     shutil.copy(ROOT / "docs/book.toml", folder)
     run("mdbook", "build", folder)
-    check_released_pages(site)
 
     # The generators check the links of their own pages.
     pages = sorted(site.rglob("*.html"))

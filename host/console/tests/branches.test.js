@@ -155,7 +155,7 @@ test("a merge publishes no renamed table that main has changed", async () => {
 });
 
 test("a dropped branch leaves the list", async () => {
-  await tab.go("changes", "branches");
+  await tab.go("branches");
   await tab.press("Drop", tab.row("replay"));
   await tab.answer({}, "Drop branch", "The branch was dropped");
   await eventually(async () => assert.equal(await tab.row("replay").count(), 0));

@@ -10,14 +10,10 @@ import { python } from "./cluster.js";
 /** @param {Tab} tab */
 export async function hasMenu(tab) {
   const menu = tab.page.getByRole("navigation", { name: "Pages" });
-  for (const [old, page] of [
-    ["changes/branches", "Branches"],
-    ["modules/rules", "Rules"],
-  ]) {
-    await tab.go(...old.split("/"));
+  for (const page of ["Branches", "Rules"]) {
+    await tab.go(page.toLowerCase());
     await tab.page.getByRole("heading", { name: page, exact: true, level: 1 }).waitFor();
     assert.deepEqual(await menu.locator("[aria-current]").allInnerTexts(), [page]);
-    assert.equal(tab.page.url(), `${tab.url}#/${page.toLowerCase()}`);
   }
   await menu.getByRole("link", { name: "Branches" }).click();
   await tab.press("New branch");
@@ -31,9 +27,8 @@ export async function hasMenu(tab) {
   await tab.press("Cancel");
   for (const branch of names) {
     const query = new URLSearchParams({ catalog: "lake", branch });
-    await tab.page.goto(`${tab.url}#/changes/branches?${query}`);
+    await tab.page.goto(`${tab.url}#/branches?${query}`);
     await tab.page.getByRole("heading", { name: branch, exact: true, level: 1 }).waitFor();
-    assert.equal(tab.page.url(), `${tab.url}#/branches?${query}`);
   }
 }
 

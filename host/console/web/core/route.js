@@ -11,19 +11,10 @@ function decoded(part) {
   }
 }
 
-/** The addresses of earlier releases, with the pages that have taken their places. */
-const MOVED = new Map([
-  ["changes/branches", "branches"],
-  ["modules/rules", "rules"],
-]);
-
 function read() {
   const [parts, asked] = location.hash.replace(/^#\/?/, "").split("?");
-  const [path, query] = [parts.split("/").filter(Boolean).map(decoded), new URLSearchParams(asked)];
-  const page = MOVED.get(path.join("/"));
-  if (!page) return { path, query };
-  history.replaceState(null, "", link([page], Object.fromEntries(query)));
-  return { path: [page], query };
+  const path = parts.split("/").filter(Boolean).map(decoded);
+  return { path, query: new URLSearchParams(asked) };
 }
 
 export const route = new Shared(read());

@@ -1,7 +1,0 @@
-//! Runs `make bench`.
-
-mod forward;
-
-fn main() -> std::io::Result<()> {
-    forward::main()
-}

@@ -1,7 +1,0 @@
-//! Runs `make endurance`.
-
-mod forward;
-
-fn main() -> std::io::Result<()> {
-    forward::main()
-}

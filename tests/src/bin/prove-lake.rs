@@ -1,7 +1,0 @@
-//! Runs `make prove-lake`.
-
-mod forward;
-
-fn main() -> std::io::Result<()> {
-    forward::main()
-}

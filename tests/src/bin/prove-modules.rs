@@ -1,7 +1,0 @@
-//! Runs `make prove-modules`.
-
-mod forward;
-
-fn main() -> std::io::Result<()> {
-    forward::main()
-}

@@ -1,7 +1,0 @@
-//! Runs `make prove-security`.
-
-mod forward;
-
-fn main() -> std::io::Result<()> {
-    forward::main()
-}
