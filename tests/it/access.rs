@@ -70,7 +70,7 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
     assert!(status == "403" && body.contains("OPERATE"), "{status} {body}");
     let backup = crate::folder();
     let file = backup.path().join("backup").display().to_string();
-    let save = ["snapshot", "save", &file, "--server", &frontend.rpc(), "--user", "etl"];
+    let save = ["snapshot", "save", &file, "--endpoints", &frontend.rpc(), "--user", "etl"];
     program(ETL, &save).expect(1, &["REPOSITORY"]);
     let subscribe = ["subscribe", "--endpoints", &frontend.rpc(), "--user", "etl"];
     program(ETL, &subscribe).expect(1, &["Access denied", "REPOSITORY"]);
@@ -82,7 +82,7 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
     sql(frontend, ETL, "SELECT CURRENT_USER()").expect(0, &["'etl'@'%'"]);
     assert_eq!(get(frontend, ETL, "/metrics").0, "200");
     assert_eq!(get(frontend, ROOT, "/api/v1/frontends").0, "200");
-    program(ROOT, &["snapshot", "save", &file, "--server", &frontend.rpc()]).expect(0, &[]);
+    program(ROOT, &["snapshot", "save", &file, "--endpoints", &frontend.rpc()]).expect(0, &[]);
 }
 
 #[test]

@@ -376,7 +376,7 @@ fn passwords_and_tokens_appear_nowhere() {
     assert!(feed.contains(COMMENT), "the feed has the commands: {feed}");
     secrets.assert_absent("the feed", feed);
     let path = file.to_str().expect("temporary paths are text");
-    run_as_root(&["snapshot", "save", path, "--server", &rpc]);
+    run_as_root(&["snapshot", "save", path, "--endpoints", &rpc]);
     let backup = fs::read(&file).expect("the backup can be read");
     // A restored cluster needs the hashes, so the backup has them.
     assert_absent(&secrets.clear, "the backup", &backup);

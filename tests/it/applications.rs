@@ -125,7 +125,7 @@ fn a_key_belongs_to_one_user_survives_a_backup_and_goes_with_the_rows_of_its_mod
     assert_eq!(reserve(&cluster.frontends[0], &logins[1], 2).error(), (403, "DENIED"));
 
     let (file, address) = (dir.path().join("backup"), cluster.frontends[0].rpc());
-    let save = ["snapshot", "save", file.to_str().expect("it is text"), "--server", &address];
+    let save = ["snapshot", "save", file.to_str().expect("it is text"), "--endpoints", &address];
     quorate_tests::run_program(save).expect(0, &[]);
     let lost = seats(&cluster.frontends[0]).call("reserve", &seat(3));
     cluster.frontends[0].kill();

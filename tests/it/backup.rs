@@ -36,7 +36,7 @@ fn an_archive_with_any_changed_or_missing_byte_is_refused() {
     let file = dir.path().join("backup");
     snapshot(&["verify", text(&file)]).expect(2, &["read"]);
     frontend.mariadb().ok("CREATE DATABASE a");
-    let save = ["save", text(&file), "--server", &frontend.rpc()];
+    let save = ["save", text(&file), "--endpoints", &frontend.rpc()];
     snapshot(&save).expect(0, &["can be restored"]);
     snapshot(&save).expect(2, &["exists"]);
     assert!(!dir.path().join("backup.part").exists());
@@ -78,14 +78,14 @@ fn every_lsn_in_a_backup_is_restored_exactly_and_the_rest_is_refused() {
     let frontend = &cluster.frontends[0];
     let dir = crate::folder();
     let file = dir.path().join("backup");
-    snapshot(&["create", "--server", &frontend.rpc()]).expect(0, &[]);
+    snapshot(&["create", "--endpoints", &frontend.rpc()]).expect(0, &[]);
     let client = frontend.mariadb();
     let mut known = Vec::new();
     for number in 0..3 {
         client.ok(&format!("CREATE DATABASE w{number}"));
         known.push(client.ok("SHOW FRONTENDS").position());
     }
-    snapshot(&["save", text(&file), "--server", &frontend.rpc()]).expect(0, &[]);
+    snapshot(&["save", text(&file), "--endpoints", &frontend.rpc()]).expect(0, &[]);
     let shown = snapshot(&["inspect", text(&file)]).expect(0, &[]);
     let number = |name: &str| -> u64 {
         let line = shown.lines().find(|line| line.starts_with(name)).expect("the line is shown");
@@ -128,7 +128,7 @@ fn a_position_that_a_restore_has_removed_is_refused_at_once() {
         written.column("lsn")[0].to_owned()
     };
     let kept = create("kept");
-    snapshot(&["save", text(&file), "--server", &cluster.frontends[0].rpc()]).expect(0, &[]);
+    snapshot(&["save", text(&file), "--endpoints", &cluster.frontends[0].rpc()]).expect(0, &[]);
     let removed = create("removed");
     drop(cluster);
 
@@ -149,7 +149,7 @@ fn a_backup_under_load_becomes_a_cluster_that_serves_and_grows() {
     let file = dir.path().join("backup");
     create_databases_during(&client, |writes| {
         writes.wait(10);
-        let save = ["save", text(&file), "--server", &cluster.frontends[2].rpc()];
+        let save = ["save", text(&file), "--endpoints", &cluster.frontends[2].rpc()];
         snapshot(&save).expect(0, &[]);
     });
     snapshot(&["verify", text(&file)]).expect(0, &[]);
@@ -182,7 +182,7 @@ fn a_backup_is_saved_in_a_working_directory_that_its_absolute_path_does_not_reac
         std::os::unix::fs::symlink(inner, &deep).expect("there is room for a link");
     }
     let mut save = std::process::Command::new(quorate_tests::binary());
-    save.args(["snapshot", "save", "backup", "--server", &cluster.frontends[0].rpc()]);
+    save.args(["snapshot", "save", "backup", "--endpoints", &cluster.frontends[0].rpc()]);
     Ended::of(save.current_dir(&deep)).expect(0, &["saved backup"]);
     snapshot(&["verify", text(&deep.join("backup"))]).expect(0, &[]);
     assert_eq!(fs::read_dir(deep).expect("the folder exists").count(), 1);
@@ -204,7 +204,7 @@ fn the_log_stays_until_a_slow_backup_has_read_it() {
         assert_eq!(frontend.ask("POST", "/v1/lake/namespaces", &body.to_string()).0, 200);
     }
     let mut save = Command::new(binary());
-    save.args(["snapshot", "save", "-", "--server", &frontend.rpc()]).stdout(Stdio::piped());
+    save.args(["snapshot", "save", "-", "--endpoints", &frontend.rpc()]).stdout(Stdio::piped());
     let mut save = save.spawn().expect("the program starts");
     let pipe = save.stdout.as_mut().expect("the output is piped");
     pipe.read_exact(&mut [0]).expect("the backup begins");

@@ -76,7 +76,7 @@ fn a_restore_from_a_pipe_keeps_its_copy_of_the_backup_off_a_small_disk() {
     create_large_namespaces(frontend, 250);
     frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE");
     let file = dir.path().join("backup").display().to_string();
-    run_program(["snapshot", "save", &file, "--server", &frontend.rpc()]).expect(0, &[]);
+    run_program(["snapshot", "save", &file, "--endpoints", &frontend.rpc()]).expect(0, &[]);
     let bytes = fs::metadata(&file).expect("the backup exists").len();
 
     let target = dir.path().join("restored");

@@ -221,7 +221,7 @@ fn a_state_that_neither_snapshot_nor_log_can_make_anew_is_taken_from_a_backup() 
     });
     let backup = prepared.dir.path().join("backup").display().to_string();
     let server = prepared.frontend.rpc();
-    run_program(["snapshot", "save", &backup, "--server", &server]).expect(0, &[]);
+    run_program(["snapshot", "save", &backup, "--endpoints", &server]).expect(0, &[]);
     prepared.keep();
 
     let meta = prepared.frontend.meta_dir();

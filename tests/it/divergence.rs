@@ -121,8 +121,8 @@ fn a_wrong_snapshot_is_refused_and_a_backup_of_another_frontend_takes_its_place(
 
     let file = meta.with_file_name("backup");
     let (rpc, file) = (cluster.frontends[right].rpc(), file.display().to_string());
-    run_program(["snapshot", "create", "--server", &rpc]).expect(0, &[]);
-    run_program(["snapshot", "save", &file, "--server", &rpc]).expect(0, &[]);
+    run_program(["snapshot", "create", "--endpoints", &rpc]).expect(0, &[]);
+    run_program(["snapshot", "save", &file, "--endpoints", &rpc]).expect(0, &[]);
     let mut other = Cluster::start(1);
     let foreign = other.frontends[0].meta_dir();
     other.frontends[0].stop();

@@ -256,14 +256,16 @@ fn both_ways_to_build_take_a_hash_set_and_neither_has_a_clock_or_random_numbers(
 }
 
 #[test]
-fn a_crate_whose_adapter_is_too_old_for_its_rust_is_published_and_told_to_renew_it() {
+fn a_crate_whose_adapter_is_too_old_for_its_rust_is_told_to_renew_its_sdk() {
     let cluster = Cluster::start(1);
     let dated = Crate::new("dated", "", &cluster.frontends[0]);
     let adapter = r#"(module (func (export "proc_exit") (param i32) unreachable))"#;
     let file = dated.folder.join("sdk/guest-sdk/wasi/stubs.wasm");
     fs::write(file, wat::parse_str(adapter).expect("the adapter is valid")).expect("it is a file");
 
-    dated.run("publish").expect(0, &["quorate module update-sdk", "activated at LSN"]);
+    dated.run("publish").expect(1, &["run `quorate module update-sdk`"]);
+    dated.run("update-sdk").expect(0, &[]);
+    dated.run("publish").expect(0, &["cargo component build", "activated at LSN"]);
 
     let client = cluster.frontends[0].mariadb();
     client.ok("SET module = 'dated'; CALL put('a', 'kept')");

@@ -70,7 +70,7 @@ fn a_machine_outside_the_trusted_networks_gets_only_the_probes() {
     for arguments in [
         &["sql", "--endpoints", &rpc, "SELECT 1"][..],
         &["subscribe", "--retry", "0", "--endpoints", &rpc],
-        &["snapshot", "save", &backup.display().to_string(), "--server", &rpc],
+        &["snapshot", "save", &backup.display().to_string(), "--endpoints", &rpc],
     ] {
         let ended = Ended::of(site.command(&binary().display().to_string()).args(arguments));
         assert!(ended.code != Some(0) && ended.err.contains("trusted_networks"), "{ended:?}");

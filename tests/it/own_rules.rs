@@ -42,7 +42,7 @@ fn a_rule_is_installed_bound_and_enforced_alike_on_every_frontend() {
     // So do a replay, a restart, and a cluster that is restored.
     let backup = dir.path().join("backup").display().to_string();
     let rpc = cluster.frontends[0].rpc();
-    run_program(["snapshot", "save", &backup, "--server", &rpc]).expect(0, &[]);
+    run_program(["snapshot", "save", &backup, "--endpoints", &rpc]).expect(0, &[]);
     let last = &mut cluster.frontends[2];
     last.stop();
     let meta_dir = last.meta_dir().display().to_string();

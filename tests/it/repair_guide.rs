@@ -162,7 +162,7 @@ fn the_user_of_a_pod_works_on_a_volume_of_root_with_nothing_else_to_write_to() {
     mount(&mut machine);
     machine.ok("systemctl start quorate");
     machine.ports.mariadb().ok("CREATE DATABASE kept");
-    machine.ok("quorate snapshot save b --server 10.1.3.12:9020; chmod 644 b");
+    machine.ok("quorate snapshot save b --endpoints 10.1.3.12:9020; chmod 644 b");
     machine.ok("systemctl stop quorate");
 
     mount(&mut machine);

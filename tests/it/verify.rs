@@ -331,7 +331,7 @@ fn an_entry_is_shown_with_every_call_in_order() {
     let json = quorate("replay", &meta_dir, &["--lsn", &lsn, "--trace", "--json"]);
     let entry: Value = serde_json::from_str(&json.out).expect("the output is JSON");
     assert_eq!((&entry["lsn"], &entry["equal"]), (&prepared.traced.into(), &true.into()));
-    assert_eq!((&entry["committed"], &entry["applied"]), (&true.into(), &true.into()));
+    assert_eq!(entry["committed"], true);
     let command = &entry["commands"][0];
     assert_eq!(command["outcome"]["code"], "applied");
     let imports = command["calls"][0]["imports"].as_array().expect("the imports are a list");

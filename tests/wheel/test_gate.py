@@ -142,7 +142,7 @@ def test_a_shell_job_gates_and_merges_with_its_token_alone(lake, db, name):
 
     b.sql(f"DROP TABLE {name}")
     assert typed(f"diff --branch {pinned} --gate")[:2] == (4, "")
-    for verb in "merge", "branch delete":
+    for verb in "merge", "branch drop":
         code, shown, _ = typed(f"{verb} {pinned} --json --if-version {version}")
         assert (code, json.loads(shown)["code"]) == (1, 1020)
     append(lake, name, 3)

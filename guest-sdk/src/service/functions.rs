@@ -55,7 +55,7 @@ pub enum Run {
 /// The name and the function of a query that has no parameter `&Context`.
 pub type ContextFreeQuery = (&'static str, fn(&dyn ReadStore, &mut Members, Form) -> Answered);
 
-/// Release 0.4.0 has promised these methods.
+/// The methods that the code of the attribute `service` calls.
 impl Service {
     const fn dispatcher(&self) -> Dispatcher<Call> {
         let Self { doc, calls, topics, relations } = *self;
@@ -68,15 +68,6 @@ impl Service {
 
     pub fn api(&self) -> Api {
         self.dispatcher().api()
-    }
-
-    pub fn evaluate(
-        &self,
-        context: &Context,
-        store: &dyn ReadStore,
-        request: Request<'_>,
-    ) -> Result<Evaluation<Invocation>, Failure> {
-        self.evaluate_lazily(&|| context, &[], store, request)
     }
 
     pub fn apply(
@@ -107,11 +98,8 @@ impl Service {
     ) -> Result<CheckPage, Failure> {
         self.dispatcher().check(store, cursor, own)
     }
-}
 
-impl Service {
-    /// Works as [`evaluate`](Self::evaluate), but asks for the context only to run a query that is
-    /// not in `context_free`.
+    /// Evaluates a request. Asks for the context only to run a query that is not in `context_free`.
     pub fn evaluate_lazily(
         &self,
         context: LazyContext<'_>,

@@ -21,7 +21,7 @@ use quorate::types::format_time;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
-use super::client::{Client, Endpoints, execute};
+use super::client::{Endpoints, execute};
 use super::edition::HAS_LAKE;
 use super::recover::{has_lake, print, refusal, tell};
 use super::{Exit, table};
@@ -35,26 +35,6 @@ const STANDARD_INPUT: [&str; 2] = ["-", "/dev/stdin"];
 pub struct Arguments {
     #[command(subcommand)]
     verb: Verb,
-}
-
-/// The frontend that a command connects to.
-#[derive(Args)]
-struct Server {
-    /// gRPC address (host:rpc_port) of one frontend, to use instead of --endpoints
-    #[arg(long, hide = true)]
-    server: Option<String>,
-    #[command(flatten)]
-    frontends: Endpoints,
-}
-
-impl Server {
-    async fn connect(&self) -> Result<Client, Exit> {
-        let mut frontends = self.frontends.clone();
-        if let Some(server) = &self.server {
-            frontends.endpoints = vec![server.clone()];
-        }
-        frontends.connect().await
-    }
 }
 
 /// The keys of the object store with the backup.
@@ -76,14 +56,14 @@ impl Keys {
 #[derive(Subcommand)]
 enum Verb {
     /// Take a snapshot on a frontend, so that it can purge older log entries
-    Create(Server),
+    Create(Endpoints),
     /// Save a backup of a running frontend to a file, a pipe or an object store
     Save {
         /// File or URL (s3://, gs://, az://, abfss://, file://) that does not exist yet, a named
         /// pipe, or - for standard output
         file: PathBuf,
         #[command(flatten)]
-        server: Server,
+        frontends: Endpoints,
         /// Save even if no leader can confirm that all acknowledged writes are included
         #[arg(long)]
         stale: bool,
@@ -133,9 +113,9 @@ enum Verb {
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     match arguments.verb {
-        Verb::Create(server) => create(&server).await,
-        Verb::Save { file, server, stale, hold, keys } => {
-            save::save(&file, &server, save::Wishes { stale, hold }, keys.transfers()).await
+        Verb::Create(frontends) => create(&frontends).await,
+        Verb::Save { file, frontends, stale, hold, keys } => {
+            save::save(&file, &frontends, save::Wishes { stale, hold }, keys.transfers()).await
         }
         Verb::Verify { path, keys } => {
             let transfers = keys.transfers();
@@ -170,8 +150,8 @@ fn failure(error: TransferError) -> Exit {
     }
 }
 
-async fn create(server: &Server) -> Result<(), Exit> {
-    let mut client = server.connect().await?;
+async fn create(frontends: &Endpoints) -> Result<(), Exit> {
+    let mut client = frontends.connect().await?;
     let response = execute(&mut client, "ALTER SYSTEM CREATE IMAGE", TIMEOUT).await?;
     table::print(&format!("snapshot at LSN {}", response.lsn))?;
     Ok(())

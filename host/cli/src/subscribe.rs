@@ -43,9 +43,6 @@ pub struct Arguments {
     /// Print the keys and events of this module, or of all with '*' (default: the default module)
     #[arg(long, value_name = "NAME")]
     module: Option<String>,
-    /// Form of the output. There is only one, but scripts may name it
-    #[arg(long = "format", value_name = "FORMAT", value_parser = ["json"], hide = true)]
-    _format: Option<String>,
     /// Also print progress lines, at least one per second
     #[arg(long)]
     progress: bool,

@@ -20,7 +20,6 @@ pub enum Scenario {
     /// Modules are rolled back, activated at an LSN and at a time, and a migration stops.
     ModuleChanges,
     /// All hosts get the newer release, and its level is put in force.
-    #[value(alias = "new-epoch")]
     NewLevel,
     /// The disk of the leader hangs, and another frontend must lead.
     HangingDisk,

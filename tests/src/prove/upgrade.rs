@@ -64,7 +64,7 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
     let (backup, saved) = (dir.join("backup.qbk"), proof.clients.written());
     let mut save = Command::new(&proof.old);
     save.args(["snapshot", "save"]).arg(&backup);
-    Ended::of(save.args(["--server", &proof.cluster.frontends[0].rpc()])).expect(0, &[]);
+    Ended::of(save.args(["--endpoints", &proof.cluster.frontends[0].rpc()])).expect(0, &[]);
 
     proof.replace_programs()?;
     proof.go_back_and_forth();

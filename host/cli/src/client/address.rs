@@ -132,9 +132,8 @@ mod tests {
             waiting.extend(command.get_subcommands());
             let name = command.get_name();
             let find = |long: &str| command.get_arguments().find(|it| it.get_long() == Some(long));
-            // Older spellings are aliases, or hidden.
             for other in ["server", "servers", "endpoint", "frontend", "address", "url", "uri"] {
-                assert!(find(other).is_none_or(Arg::is_hide_set), "{name} has --{other}");
+                assert!(find(other).is_none(), "{name} has --{other}");
             }
             // `dev` logs in to the cluster that it starts.
             if find("endpoints").is_some() || (find("token-file").is_some() && name != "dev") {

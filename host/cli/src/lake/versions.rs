@@ -169,7 +169,6 @@ enum BranchVerb {
     /// List the branches
     List,
     /// Drop a branch, and discard its unmerged changes
-    #[command(alias = "delete")]
     Drop {
         #[command(flatten)]
         old: Old,
@@ -195,7 +194,6 @@ enum TagVerb {
     /// List the tags
     List,
     /// Drop a tag; maintenance may then delete the files that only this tag has kept
-    #[command(alias = "delete")]
     Drop(Old),
 }
 

@@ -56,15 +56,14 @@ pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
         && let Some(adapter) = &package.adapter
         && has_target(folder, WASI).await
     {
-        // An old adapter is tried first too: where it still works, the module keeps its digest.
         let built = build_for(WASI, folder, &package).await;
-        if built.is_ok() || !is_old_adapter(&folder.join(adapter)) {
-            return built;
+        if built.is_err() && is_old_adapter(&folder.join(adapter)) {
+            return built.context(
+                "the crate's SDK may be too old for this Rust; run `quorate module update-sdk`, \
+                 and try again",
+            );
         }
-        table::print_error(
-            "the crate's adapter may be too old for this Rust, so the next build does without it; \
-             `quorate module update-sdk` renews the adapter",
-        );
+        return built;
     }
 
     if !has_target(folder, PLAIN).await {

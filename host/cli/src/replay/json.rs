@@ -27,8 +27,6 @@ pub fn explanation(explanation: &Explanation, trace: bool) -> Value {
         },
         "time_us": entry.time_us,
         "committed": committed,
-        // The earlier name, which scripts may read.
-        "applied": committed,
         "membership": entry.membership.as_deref().map(parsed),
         "commands": commands,
         "writes": writes(&entry.writes),

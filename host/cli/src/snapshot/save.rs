@@ -14,8 +14,8 @@ use quorate::maintenance::backup::{
 use quorate::proto::client::SaveSnapshotRequest;
 use quorate::session::BackupHold;
 
-use super::{Server, blocking, failure};
-use crate::client::{Client, call_error, execute};
+use super::{blocking, failure};
+use crate::client::{Client, Endpoints, call_error, execute};
 use crate::signals::StopSignals;
 use crate::{Exit, table};
 
@@ -42,7 +42,7 @@ pub fn hold_time(text: &str) -> Result<Duration, &'static str> {
 
 pub async fn save(
     target: &Path,
-    server: &Server,
+    frontends: &Endpoints,
     wishes: Wishes,
     transfers: Transfers,
 ) -> Result<(), Exit> {
@@ -53,7 +53,7 @@ pub async fn save(
     };
     let pipe = blocking(move || path.map_or(Ok(None), |path| pipe(&path))).await?;
     if let Some(pipe) = pipe {
-        let client = server.connect().await?;
+        let client = frontends.connect().await?;
         let write = move || receive(client, wishes, &transfers, |next| to_pipe(pipe, next));
         let (checked, hold) = blocking(write).await?;
         table::print_error(&saved("the backup", &checked));
@@ -68,7 +68,7 @@ pub async fn save(
     let (name, stop) = (place.to_string(), transfers.stop.clone());
     let (early, wanted) = (transfers.clone(), place.clone());
     blocking(move || early.check_vacant(&wanted).map_err(failure)).await?;
-    let client = server.connect().await?;
+    let client = frontends.connect().await?;
 
     // After a signal, the transfer removes what it has written. A second signal does not wait.
     let mut signals = StopSignals::new()?;

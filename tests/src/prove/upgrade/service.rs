@@ -32,8 +32,8 @@ pub fn publish(old: &Path, frontend: &Frontend) -> Result<()> {
     let project = folder.join(MODULE);
     fs::write(project.join("src/lib.rs"), include_str!("tally.rs"))?;
 
-    // Today's Rust imports more of WASI than the old adapter answers. Without an adapter, the old
-    // program builds in the same way whether or not this machine has `cargo component`.
+    // Without an adapter, the old program builds in the same way whether or not this machine has
+    // `cargo component`.
     let manifest = project.join("Cargo.toml");
     fs::write(&manifest, fs::read_to_string(&manifest)?.replace("\nadapter = ", "\n# adapter = "))?;
 
