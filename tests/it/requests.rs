@@ -1,4 +1,4 @@
-//! The statements and HTTP requests of each release keep their outcomes and columns.
+//! Statements and HTTP requests keep their outcomes and columns.
 //!
 //! `tests/surface/README.md` describes the lists, and says how to record one.
 
@@ -114,14 +114,6 @@ impl Client {
     }
 }
 
-/// Returns a promise with the parts that lines `REQUEST: OLD is now NEW` of the exceptions replace.
-fn amended(request: &str, promised: &str, exceptions: &str) -> String {
-    let own = exceptions.lines().filter_map(|line| line.strip_prefix(request)?.strip_prefix(": "));
-    let changes: Vec<_> = own.filter_map(|change| change.split_once(" is now ")).collect();
-    let now = |part| changes.iter().find(|(old, _)| *old == part).map_or(part, |(_, new)| *new);
-    Vec::from_iter(promised.split(' ').map(now)).join(" ")
-}
-
 /// Returns whether a client that expects one outcome works with another.
 fn keeps(promised: &str, found: &str) -> bool {
     if promised.starts_with(char::is_numeric) {
@@ -132,23 +124,18 @@ fn keeps(promised: &str, found: &str) -> bool {
     }
 }
 
-fn read(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
-
 /// Runs a list on a new cluster. Returns the lines that do not hold, each with the present outcome.
 fn run(list: &Path, records: bool) -> Vec<String> {
-    let exceptions = read(&list.with_file_name("exceptions"));
+    let requests = fs::read_to_string(list);
+    let requests = requests.unwrap_or_else(|error| panic!("{}: {error}", list.display()));
     let dir = crate::folder();
     let mut client = Client::start(dir.path());
     let (mut text, mut broken, mut listed) = (String::new(), Vec::new(), BTreeSet::new());
-    for line in read(list).lines() {
+    for line in requests.lines() {
         text += line;
         if let Some((request, promised)) = line.split_once(ARROW) {
             let found = client.send(request);
-            if !keeps(&amended(request, promised, &exceptions), &found)
-                && !exceptions.lines().any(|known| known == line)
-            {
+            if !keeps(promised, &found) {
                 broken.push(format!("{line}\n    now: {found}"));
             }
         } else if !line.is_empty() && !line.starts_with('#') {

@@ -15,9 +15,7 @@ pub fn list(program: &Path) -> Lines {
     let mut waiting: Vec<_> = HIDDEN.into_iter().chain(["quorate"]).map(str::to_owned).collect();
     while let Some(command) = waiting.pop() {
         let ended = help(program, &command);
-        if !ended.status.success() {
-            continue;
-        }
+        assert!(ended.status.success(), "`{command} -h` fails: {ended:?}");
         let mut arguments = 0;
         for (heading, entry) in entries(&String::from_utf8_lossy(&ended.stdout)) {
             let name = entry.split(' ').next().unwrap_or_default();
@@ -37,15 +35,6 @@ pub fn list(program: &Path) -> Lines {
         lines.insert(format!("command {command}"));
     }
     lines
-}
-
-/// Returns whether the program accepts the subcommand or flag in a line of a list. This finds those
-/// that the help hides.
-pub fn accepts(program: &Path, line: &str) -> bool {
-    let Some(("command" | "flag", call)) = line.split_once(' ') else { return false };
-    let ended = help(program, call);
-    let reads_value = String::from_utf8_lossy(&ended.stderr).contains("invalid value 'VALUE'");
-    ended.status.success() || reads_value
 }
 
 /// Parses a command line and asks for help, so that the command does not run.
@@ -82,13 +71,4 @@ fn flags(entry: &str) -> Vec<String> {
     let names = names.iter().map(|name| name.trim_end_matches([',', '.']));
     let names = names.filter(|name| !["-h", "--help"].contains(name));
     names.flat_map(|name| values.iter().map(move |value| format!("{name}{value}"))).collect()
-}
-
-#[test]
-fn a_flag_that_the_help_hides_counts_and_an_unknown_one_does_not() {
-    let accepts = |call| accepts(&crate::program(), &format!("flag quorate subscribe {call}"));
-    assert!(accepts("--format=json") && accepts("--after=VALUE") && accepts("--progress"));
-    for unknown in ["--format=xml", "--colour", "--colour=VALUE", "--progress=VALUE", "--after"] {
-        assert!(!accepts(unknown), "{unknown}");
-    }
 }

@@ -1,8 +1,7 @@
-//! Compares what this tree offers to programs and scripts with the lists of earlier releases.
+//! Compares the names that this tree offers to programs and scripts with the list `names.txt`.
 //!
-//! Each line of a list is one promise, and begins with its kind. New lines are no break. Where an
-//! addition would be one, a line names all members after the word `only`. The README in this folder
-//! says how to write the list of a release.
+//! Each line of the list begins with its kind. Where an addition would break a program, a line names
+//! all members after the word `only`. The README in this folder says how to write the list.
 
 mod commands;
 mod header;
@@ -10,6 +9,7 @@ mod names;
 mod proto;
 mod sdk;
 mod source;
+mod typescript;
 mod wit;
 mod words;
 
@@ -20,29 +20,37 @@ use std::{env, fs};
 /// The lines of a list, sorted.
 type Lines = BTreeSet<String>;
 
-/// Environment variable with the version whose list is to be written.
+/// Environment variable that makes the test write the list before it compares.
 const WRITE: &str = "QUORATE_WRITE_SURFACE";
-/// Environment variable with a folder of other sources to write the list from.
-const SOURCES: &str = "QUORATE_SURFACE_SOURCES";
 /// Environment variable that names another program than the one of this build.
 const PROGRAM: &str = "QUORATE_PROGRAM";
 
+/// Kinds of lines that writing the list never removes. Installed module files, generated clients
+/// and the frontends of the last release depend on them, whatever the docs show.
+const PINNED_KINDS: [&str; 2] = ["proto", "wit"];
+
 /// Kinds of lines, with what to do if one is gone.
-const ADVICE: [(&[&str], &str); 6] = [
-    (&["proto"], "Keep the name, number and type, and add a new message or service beside it."),
-    (&["wit"], "A released interface is frozen. Put additions into a new one, with a new version."),
-    (&["command", "flag"], "Keep the old spelling, at least as a hidden alias."),
-    (&["env", "key", "metric"], "Keep the old name beside the new one. A key can have aliases."),
+const ADVICE: [(&[&str], &str); 4] = [
     (
-        &["sdk", "c"],
-        "Modules of the release must still compile. Keep the item, give a new method of a trait a \
-         default, and put new fields or variants into a new type.",
+        &["proto"],
+        "Keep the name, number and type. Only if no documented client and no frontend of the last \
+         release uses the item, reserve its number and delete the line by hand.",
     ),
     (
-        &["words"],
-        "At level 1 the state digest covers the words of the host's refusals, so other words split \
-         a cluster and make its backups useless. Keep the old text for level 1, and use the new \
-         one from `Level::SECOND` on. If the text has only moved, name its file in `words::FILES`.",
+        &["wit"],
+        "Installed module files use a released interface, also in replays. Put additions into a \
+         new one. Delete the line by hand only if no release has had it.",
+    ),
+    (
+        &["command", "env", "flag", "key", "metric"],
+        "If the user docs of the last release show the name, keep it. Otherwise write the list, \
+         and add a line to the changelog.",
+    ),
+    (
+        &["c", "sdk", "typescript"],
+        "Code that follows the reference of the last release must still compile. Keep the item, \
+         and give a new method of a trait a default. If such code cannot notice the change, write \
+         the list.",
     ),
 ];
 
@@ -62,81 +70,95 @@ fn program() -> PathBuf {
     })
 }
 
-/// Returns the list for a tree of sources and the program that was built from it.
-fn surface(root: &Path, program: &Path, items: sdk::List) -> Lines {
+/// Returns the lines for this tree and the program that was built from it.
+fn offered() -> Lines {
+    let root = workspace();
+    let read = |file: &str| source::read(&root.join(file));
     let kinds = [
-        commands::list(program),
-        header::list(&source::read(&root.join("guest-sdk/c/quorate.h"))),
-        names::list(root),
+        commands::list(&program()),
+        header::list(&read("guest-sdk/c/quorate.h")),
+        names::list(&root),
         proto::list(&root.join("host/proto")),
-        items("quorate_guest", &root.join("guest-sdk/src/lib.rs")),
-        items("quorate_wire", &root.join("guest-sdk/wire/src/lib.rs")),
+        sdk::list("quorate_guest", &root.join("guest-sdk/src/lib.rs")),
+        sdk::list("quorate_rule", &root.join("guest-sdk/rule/src/lib.rs")),
+        sdk::list("quorate_wire", &root.join("guest-sdk/wire/src/lib.rs")),
+        typescript::list("client", &read("typescript/src/index.d.ts")),
+        typescript::list("sdk", &read("guest-sdk/typescript/src/index.ts")),
         wit::list(&root.join("wit")),
-        words::list(root),
     ];
     kinds.into_iter().flatten().collect()
 }
 
 fn read_list(path: &Path) -> Lines {
-    let text = source::read(path);
-    let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-    lines.map(str::to_owned).collect()
+    source::read(path).lines().map(str::to_owned).collect()
 }
 
 fn kind(line: &str) -> &str {
     line.split(' ').next().unwrap_or_default()
 }
 
-/// Writes the lines that no other list has, without those of hidden items.
-fn write_list(version: &str) {
-    let path = folder().join(format!("{version}.txt"));
-    assert!(!path.exists(), "{} exists, and the list of a release never changes", path.display());
-    let root = env::var_os(SOURCES).map_or_else(workspace, PathBuf::from);
-    let earlier: Lines =
-        source::files(folder(), "txt").iter().flat_map(|it| read_list(it)).collect();
-    let mut lines = &surface(&root, &program(), sdk::list_shown) - &earlier;
-    // Words that came with a higher level are in no digest.
-    if source::host_files(&root, "state_machine")
-        .iter()
-        .any(|file| file.ends_with("state_machine/words.rs"))
-    {
-        lines.retain(|line| kind(line) != "words");
-    }
-    let text: String = lines.into_iter().map(|line| line + "\n").collect();
-    fs::write(path, text).expect("the list can be written");
+fn indented<'a>(lines: impl Iterator<Item = &'a String>) -> String {
+    lines.map(|line| format!("    {line}\n")).collect()
 }
 
-/// Returns the lines that are gone, kind by kind with the advice for them.
-fn explain(gone: &[&String]) -> String {
+/// Returns the list that replaces `listed`.
+fn rewritten(listed: &Lines, offered: &Lines) -> Lines {
+    let pinned = listed.iter().filter(|line| PINNED_KINDS.contains(&kind(line)));
+    pinned.chain(offered).cloned().collect()
+}
+
+/// Returns the lines that are gone or new, with advice.
+fn differences(listed: &Lines, offered: &Lines) -> String {
     let mut text = String::new();
     for (kinds, advice) in ADVICE {
-        let lines = gone.iter().filter(|line| kinds.contains(&kind(line)));
-        let lines: String = lines.map(|line| format!("    {line}\n")).collect();
-        if !lines.is_empty() {
-            text += &format!("{lines}  {advice}\n");
+        let gone = indented(listed.difference(offered).filter(|line| kinds.contains(&kind(line))));
+        if !gone.is_empty() {
+            text += &format!("gone or changed:\n{gone}  {advice}\n");
         }
+    }
+
+    let new = indented(offered.difference(listed));
+    if !new.is_empty() {
+        text += &format!("new:\n{new}  Hide what is not meant for users, and write the list.\n");
     }
     text
 }
 
 #[test]
-fn everything_that_a_release_has_offered_is_still_there() {
-    if let Ok(version) = env::var(WRITE) {
-        return write_list(&version);
+fn the_list_has_the_names_of_this_tree() {
+    let path = folder().join("names.txt");
+    let offered = offered();
+    let mut listed = read_list(&path);
+    if env::var_os(WRITE).is_some() {
+        listed = rewritten(&listed, &offered);
+        let text: String = listed.iter().map(|line| format!("{line}\n")).collect();
+        fs::write(path, text).expect("the list can be written");
     }
-    let program = program();
-    let mut kept = surface(&workspace(), &program, sdk::list);
-    kept.extend(read_list(&folder().join("exceptions")));
-    let lists = source::files(folder(), "txt");
-    assert!(!lists.is_empty(), "{} has no list", folder().display());
-    let mut findings = String::new();
-    for path in lists {
-        let promised = read_list(&path);
-        let gone = promised.difference(&kept).filter(|line| !commands::accepts(&program, line));
-        let gone: Vec<_> = gone.collect();
-        if !gone.is_empty() {
-            findings += &format!("gone or changed since {}:\n{}", path.display(), explain(&gone));
-        }
-    }
-    assert!(findings.is_empty(), "{findings}See tests/surface/README.md.");
+
+    let findings = differences(&listed, &offered);
+    assert!(listed == offered, "{findings}{WRITE}=1 writes the list: see tests/surface/README.md.");
+}
+
+#[test]
+fn writing_the_list_removes_no_line_of_wit_or_proto() {
+    let lines = |lines: &[&str]| Lines::from_iter(lines.iter().map(|line| (*line).to_owned()));
+    let listed = lines(&["flag old", "proto old", "wit old"]);
+    let offered = lines(&["flag new", "wit new"]);
+    assert_eq!(
+        rewritten(&listed, &offered),
+        lines(&["flag new", "proto old", "wit new", "wit old"])
+    );
+}
+
+#[test]
+fn the_words_under_the_digests_of_level_1_are_still_there() {
+    let listed = read_list(&folder().join("words.txt"));
+    let gone = indented(listed.difference(&words::list(&workspace())));
+    assert!(
+        gone.is_empty(),
+        "gone or changed:\n{gone}At level 1 the state digest covers the words of the host's \
+         refusals, so other words split a cluster and make its backups useless. Never edit \
+         words.txt. Keep the old text for level 1, and use the new one from level 2 on. If the \
+         text has only moved, name its file in `words::FILES`."
+    );
 }

@@ -2,29 +2,12 @@
 
 use std::path::Path;
 
-use crate::Lines;
-use crate::source::{self, only};
+use crate::{Lines, source};
 
 fn compile(folder: &Path) -> protox::Compiler {
     let mut compiler = protox::Compiler::new([folder]).expect("the folder exists");
     compiler.open_files(source::files(folder, "proto")).expect("the files are valid");
     compiler
-}
-
-/// Lists all members of each service, message and enum. Their Rust types can get no others.
-pub fn members(folder: &Path) -> Lines {
-    let (pool, mut lines) = (compile(folder).descriptor_pool(), Lines::new());
-    let mut add = |name: &str, members| lines.insert(format!("proto {name} has {members}"));
-    for service in pool.services() {
-        add(service.full_name(), only(service.methods().map(|it| it.name().to_owned())));
-    }
-    for message in pool.all_messages() {
-        add(message.full_name(), only(message.fields().map(|it| it.name().to_owned())));
-    }
-    for choice in pool.all_enums() {
-        add(choice.full_name(), only(choice.values().map(|it| it.name().to_owned())));
-    }
-    lines
 }
 
 pub fn list(folder: &Path) -> Lines {

@@ -1,8 +1,7 @@
 //! Lists the public items of a crate, under the paths by which other crates reach them. Items can
-//! move between private modules, and into internal crates, without a change of the list.
+//! move between private modules without a change of the list.
 
 mod items;
-mod macros;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -10,35 +9,16 @@ use std::path::Path;
 use syn::{Item, UseTree};
 
 use crate::Lines;
-use crate::source::{self, has};
+use crate::source::{self, has, last_name};
 
-/// Lists the items of the library with this name and this `lib.rs`.
-pub type List = fn(&str, &Path) -> Lines;
-/// Reads a file of sources.
-type Parse = fn(&Path) -> syn::File;
+/// Macros whose calls define nothing to list.
+const UNLISTED_MACROS: [&str; 3] = ["object", "thread_local", "word"];
 
-/// Lists all public items, also the hidden ones, because earlier names are kept so.
+/// Lists the items that the documentation shows of the library with this name and this `lib.rs`.
 pub fn list(name: &str, lib: &Path) -> Lines {
-    of_crate(name, lib, source::parse)
-}
-
-/// Lists the items that the documentation shows. A new release promises only these.
-pub fn list_shown(name: &str, lib: &Path) -> Lines {
-    of_crate(name, lib, source::parse_shown)
-}
-
-fn of_crate(name: &str, lib: &Path, parse: Parse) -> Lines {
     let sources = lib.parent().expect("a file is in a folder");
     let mut modules = Modules::default();
-    modules.load(&[name.to_owned()], parse(lib).items, sources, parse);
-    // An internal crate lies below the library, or beside it if several libraries depend on it.
-    let manifest = std::fs::read_to_string(sources.join("../Cargo.toml")).unwrap_or_default();
-    let mut beside = source::internal_crates(&sources.join("../.."));
-    beside.retain(|(name, _)| manifest.contains(&format!("\n{}.", name.replace('_', "-"))));
-    for (name, folder) in source::internal_crates(&sources.join("..")).into_iter().chain(beside) {
-        let sources = folder.join("src");
-        modules.load(&[name], parse(&sources.join("lib.rs")).items, &sources, parse);
-    }
+    modules.load(&[name.to_owned()], source::parse_shown(lib).items, sources);
     of_modules(name, &modules)
 }
 
@@ -83,11 +63,11 @@ fn child(path: &[String], name: &impl ToString) -> Vec<String> {
 
 impl Modules {
     /// Adds a module and those in it. `folder` has the files of the latter.
-    fn load(&mut self, path: &[String], items: Vec<Item>, folder: &Path, parse: Parse) {
-        let mut items: Vec<_> = items.into_iter().filter_map(macros::expand).collect();
+    fn load(&mut self, path: &[String], mut items: Vec<Item>, folder: &Path) {
         items.retain(|item| match item {
             // Only the SDK's own macros use its glue.
             Item::Mod(it) => !has(&it.attrs, "cfg(test)") && it.ident != "glue",
+            Item::Macro(it) => !UNLISTED_MACROS.contains(&last_name(&it.mac.path).as_str()),
             _ => true,
         });
         for item in &items {
@@ -95,9 +75,9 @@ impl Modules {
             let folder = folder.join(module.ident.to_string());
             let inner = match &module.content {
                 Some((_, inner)) => inner.clone(),
-                None => parse(&folder.with_extension("rs")).items,
+                None => source::parse_shown(&folder.with_extension("rs")).items,
             };
-            self.load(&child(path, &module.ident), inner, &folder, parse);
+            self.load(&child(path, &module.ident), inner, &folder);
         }
         self.0.insert(path.to_vec(), items);
     }
@@ -174,13 +154,9 @@ impl Modules {
         open: &mut Vec<Vec<String>>,
     ) -> Option<Vec<String>> {
         let mut path = from.to_vec();
-        for (at, step) in steps.iter().enumerate() {
-            let root = std::slice::from_ref(step);
+        for step in steps {
             match step.as_str() {
                 "crate" => path.truncate(1),
-                _ if at == 0 && root != &from[..1] && self.0.contains_key(root) => {
-                    path = root.to_vec()
-                }
                 "self" => {}
                 "super" => path.truncate(path.len().saturating_sub(1)),
                 _ => path = self.look_up(&path, step, open)?,
@@ -240,7 +216,7 @@ fn leaves(tree: &UseTree, path: &[String]) -> Vec<(Vec<String>, String, String)>
 fn only_changes_that_break_a_module_remove_a_line() {
     let list = |code: &str| {
         let (mut modules, file) = (Modules::default(), syn::parse_file(code).expect("it is valid"));
-        modules.load(&["sdk".to_owned()], file.items, Path::new(""), source::parse);
+        modules.load(&["sdk".to_owned()], file.items, Path::new(""));
         of_modules("sdk", &modules)
     };
     for (before, after, breaks) in [
@@ -262,8 +238,6 @@ fn only_changes_that_break_a_module_remove_a_line() {
         ("pub struct S; mod m { struct S; impl S { pub fn f() {} } }", "pub struct S;", false),
         ("pub struct S; mod m { use super::*; impl S { pub fn f() {} } }", "pub struct S;", true),
         ("struct S; mod m { use crate::S; impl S { pub fn f() {} } }", "", false),
-        ("keywords! { E { A = 1, } }", "keywords! { E { A = 1, B = 2, } }", true),
-        ("#[doc(hidden)] pub mod earlier {}", "", true),
         ("#[macro_export] macro_rules! m { (a) => {}; }", "macro_rules! m { (a) => {}; }", true),
     ] {
         assert_eq!(!list(before).is_subset(&list(after)), breaks, "{before} to {after}");

@@ -98,7 +98,7 @@ pub fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 /// If there is no such file: a module that has moved must not drop out of a list unseen.
 pub fn module_files(root: &Path, module: &str) -> Vec<PathBuf> {
     let found = files_of_module(root, module);
-    assert!(!found.is_empty() || is_earlier(), "{} has no {module}", root.display());
+    assert!(!found.is_empty(), "{} has no {module}", root.display());
     found
 }
 
@@ -106,29 +106,12 @@ pub fn module_files(root: &Path, module: &str) -> Vec<PathBuf> {
 /// path names all modules.
 pub fn host_files(root: &Path, module: &str) -> Vec<PathBuf> {
     let host = root.join("host");
-    let crates = internal_crates(&host).into_iter().map(|(_, folder)| folder).chain([host]);
+    let layers = fs::read_dir(host.join("layers")).expect("the host has layers");
+    let layers = layers.map(|entry| entry.expect("the folder can be listed").path());
+    let crates = layers.chain([host.join("refusal"), host]);
     let found: Vec<_> = crates.flat_map(|it| files_of_module(&it.join("src"), module)).collect();
-    assert!(!found.is_empty() || is_earlier(), "the host has no module {module}");
+    assert!(!found.is_empty(), "the host has no module {module}");
     found
-}
-
-/// Returns whether the sources are those of an earlier commit, which may lack later modules.
-fn is_earlier() -> bool {
-    std::env::var_os(crate::SOURCES).is_some()
-}
-
-/// Returns the library name and the folder of each crate below a folder whose manifest says that it
-/// is internal.
-pub fn internal_crates(folder: &Path) -> Vec<(String, PathBuf)> {
-    let places = [folder.to_owned(), folder.join("layers")];
-    let inner = places.iter().flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
-    let internal = inner.filter_map(|folder| {
-        let manifest = fs::read_to_string(folder.join("Cargo.toml")).ok()?;
-        let name =
-            manifest.split('"').nth(1).filter(|_| manifest.contains("\ninternal = true\n"))?;
-        Some((name.replace('-', "_"), folder))
-    });
-    internal.collect()
 }
 
 fn files_of_module(root: &Path, module: &str) -> Vec<PathBuf> {

@@ -1,23 +1,11 @@
-"""Prints the public items of the importable package `quorate` that no list has yet.
-
-tests/surface/README.md describes the lists.
-"""
+"""Prints the public items of the importable package `quorate`, for tests/surface/python.txt."""
 
 import ast
 import inspect
 import pkgutil
-from pathlib import Path
 
 import quorate
 import quorate.fixtures
-
-LISTS = Path(__file__).resolve().parents[1] / "surface"
-
-
-def lists():
-    """Returns the lines of each list, by the name of its file."""
-    paths = sorted(LISTS.glob("*.python"))
-    return {path.name: path.read_text("utf-8").splitlines() for path in paths}
 
 
 def offered():
@@ -75,30 +63,5 @@ def parameters(value):
     return str(inspect.Signature(bare)).replace("=Ellipsis", "=...")
 
 
-def allows(new, old):
-    """Returns whether the line `new` allows every use that the line `old` allows."""
-    if "(" not in old or not new.startswith(old.partition("(")[0] + "("):
-        return new == old
-    new_uses, new_required = calls(new)
-    old_uses, old_required = calls(old)
-    return old_uses <= new_uses and new_required <= old_required
-
-
-def calls(line):
-    """Returns the ways to pass arguments to the function of a line, and the required ones."""
-    arguments = ast.parse(f"def f({line.partition('(')[2]}: pass").body[0].args
-    ordered = [one.arg for one in arguments.posonlyargs + arguments.args]
-    uses = {*enumerate(ordered), *(one.arg for one in arguments.args + arguments.kwonlyargs)}
-    uses |= {sign for sign, rest in [("*", arguments.vararg), ("**", arguments.kwarg)] if rest}
-    required = set(ordered[: len(ordered) - len(arguments.defaults)])
-    keywords = zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True)
-    return uses, required | {one.arg for one, default in keywords if default is None}
-
-
-def unlisted():
-    return sorted(set(offered()).difference(*lists().values()))
-
-
 if __name__ == "__main__":
-    for line in unlisted():
-        print(line)
+    print(*sorted(set(offered())), sep="\n")

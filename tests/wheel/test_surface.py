@@ -1,43 +1,16 @@
-"""The package keeps what its releases have offered, and offers nothing by accident."""
+"""The package keeps its documented names, and offers nothing by accident."""
 
-import pytest
+from pathlib import Path
+
 import surface
 
-
-def test_everything_that_a_list_names_is_still_there():
-    offered = set(surface.offered())
-    gone = [
-        f"{file}: {old}"
-        for file, lines in surface.lists().items()
-        for old in lines
-        if not any(surface.allows(new, old) for new in offered)
-    ]
-    assert not gone, "\n".join(["gone or changed; see tests/surface/README.md:", *gone])
+LIST = Path(__file__).resolve().parents[1] / "surface/python.txt"
+ADVICE = """A program that follows the last release's docs must keep working. Begin the name of a
+new helper with `_`. Then write the list again, as tests/surface/README.md says."""
 
 
-def test_everything_public_is_in_a_list():
-    new = surface.unlisted()
-    advice = "begin these names with `_`, or add the lines to tests/surface/unreleased.python:"
-    assert not new, "\n".join([advice, *new])
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "is_allowed"),
-    [
-        ("f(a)", "f(a=..., b=...)", True),
-        ("f(*, a, b)", "f(b, a)", True),
-        ("f()", "g()", False),
-        ("f()", "f", False),
-        ("f", "f()", False),
-        ("f(a=...)", "f()", False),
-        ("f(a=...)", "f(a)", False),
-        ("f(*, a=...)", "f(*, a)", False),
-        ("f(a)", "f(a, b)", False),
-        ("f(a, b)", "f(b, a)", False),
-        ("f(a)", "f(*, a)", False),
-        ("f(a)", "f(a, /)", False),
-        ("f(*a)", "f(**a)", False),
-    ],
-)
-def test_a_signature_may_only_allow_more(old, new, is_allowed):
-    assert surface.allows(new, old) == is_allowed
+def test_the_list_has_the_public_items_of_the_package():
+    listed, offered = set(LIST.read_text("utf-8").splitlines()), set(surface.offered())
+    gone = [f"gone: {line}" for line in sorted(listed - offered)]
+    new = [f"new: {line}" for line in sorted(offered - listed)]
+    assert listed == offered, "\n".join([*gone, *new, ADVICE])
