@@ -77,13 +77,17 @@ async fn a_stranger_is_told_how_to_join_and_learns_nothing_of_the_cluster() {
         cluster.join(join("127.0.0.1", 2)).await.expect("every caller may ask").into_inner();
     assert!(matches!(answer.answer, Some(Answer::Unregistered(_))), "{answer:?}");
 
-    // A caller that knows the cluster id only learns the id and the position of a frontend.
+    // A caller that knows the cluster id only learns the id and the position of a frontend, and
+    // why it gets no more.
     let cluster_number = id.parse().expect("a number");
     let request =
         StatusRequest { cluster: cluster_number, generation: 1, ..StatusRequest::default() };
     let known = cluster.status(request).await.expect("every caller may ask").into_inner();
     let StatusResponse { node, applied_lsn, .. } = known;
-    let allowed = StatusResponse { node, applied_lsn, ..StatusResponse::default() };
+    let [refusal] = &known.causes[..] else { panic!("{known:?}") };
+    assert_eq!((refusal.node, refusal.kind.as_str()), (node, "unreachable"));
+    let causes = vec![refusal.clone()];
+    let allowed = StatusResponse { node, applied_lsn, causes, ..StatusResponse::default() };
     assert_eq!(known, allowed);
 
     // From now on the cluster expects another frontend on this machine.
@@ -121,7 +125,7 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
     let append = AppendRequest { entries: vec![vec![0_u8; 64].into()], ..heartbeat.clone() };
     let candidate = VoteRequest { vote: vote(), ..VoteRequest::default() };
     let commands = vec![vec![0_u8; 64].into()];
-    let forward = ForwardRequest { group: 1, commands, first_attempt: true };
+    let forward = ForwardRequest { group: 1, commands, first_attempt: true, insists: false };
     let hello = FeedHello { credit: 1 << 20, ..FeedHello::default() };
     let feed = FeedRequest { request: Some(feed_request::Request::Hello(hello)) };
     let snapshot = stream::iter([SnapshotPart::default()]);

@@ -111,7 +111,7 @@ impl Services {
         }
         let find = |name| beside(&self.cluster.machine().view(), Some(name)).cloned();
         let Some(active) = context.module.as_deref().and_then(find) else { return Ok(None) };
-        Box::pin(self.cluster.admit_calls(&active, size, context.deadline)).await.map(Some)
+        Box::pin(self.cluster.admit(&active, size, context.deadline)).await.map(Some)
     }
 
     /// Checks that the caller can use the module of the context. Before a refusal, waits for the

@@ -162,7 +162,7 @@ impl Assembly {
 
     /// Returns the services for other frontends, which check the address of every caller.
     pub fn guarded_peer_services(&self, access: &PeerAccess) -> Routes {
-        let peers = Routes::new(Metered(access.guard_consensus(self.cluster.node().service())));
+        let peers = Routes::new(Metered(access.guard(self.cluster.node().service())));
         let peers = peers.add_service(access.guard(self.cluster.node().probe_service()));
         let peers = peers.add_service(access.guard(self.cluster.node().vote_service()));
         let peers = peers.add_service(access.identify(self.copies.service()));
@@ -239,7 +239,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     let applier = DurableApplier { applier, machine: machine.clone(), log: log.clone() };
     let applier = decorator.applier(applier);
     let (clock, state) = (stamp_agreed_time(&mut options, &environment), Arc::clone(&snapshots));
-    let node = Node::start_with(options, log.clone(), (applier, state), clock).await?;
+    let node = Node::start(options, log.clone(), applier, state, clock).await?;
 
     let shadows = parts.check_folders.map(|CheckFolders { copies, modules }| {
         Shadows::new(machine.clone(), log.clone(), snapshots, &copies, &modules)

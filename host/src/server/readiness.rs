@@ -134,7 +134,7 @@ impl Readiness {
         let voters = cluster.node().watch().borrow().voters.clone();
         let is_healthy = |one: &&Asked| {
             let Ok(status) = &one.status else { return false };
-            let disk = self.health.pace(one).unwrap_or_default().disk;
+            let disk = one.pace().disk;
             one.node != cluster.identity().node
                 && voters.contains(&one.node)
                 && !status.is_leaving

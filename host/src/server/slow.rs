@@ -48,13 +48,12 @@ pub(super) async fn watch_pace(health: Health) {
     }
 }
 
-/// A disk of unknown speed is only preferred to one that does not answer.
-fn much_faster(own: DiskSpeed, others: &BTreeMap<NodeId, Option<DiskSpeed>>) -> BTreeSet<NodeId> {
-    let is_faster = |other: Option<DiskSpeed>| {
-        let bar = other.map(|other| other.worst().saturating_mul(MUCH_FASTER));
-        (own.writing >= LONG_WRITE && bar.is_none_or(|bar| bar <= own.writing))
-            || (own.hangs() && other.is_some_and(|other| other.worst() <= own.writing / 2))
-            || (own.is_slow && bar.is_some_and(|bar| bar <= own.usual.min(own.last)))
+fn much_faster(own: DiskSpeed, others: &BTreeMap<NodeId, DiskSpeed>) -> BTreeSet<NodeId> {
+    let is_faster = |other: DiskSpeed| {
+        let bar = other.worst().saturating_mul(MUCH_FASTER);
+        (own.writing >= LONG_WRITE && bar <= own.writing)
+            || (own.hangs() && other.worst() <= own.writing / 2)
+            || (own.is_slow && bar <= own.usual.min(own.last))
     };
     others.iter().filter(|(_, disk)| is_faster(**disk)).map(|(node, _)| *node).collect()
 }
@@ -71,12 +70,12 @@ mod tests {
 
     #[test]
     fn a_leader_gives_way_only_to_disks_that_are_much_faster() {
-        let others = [Some(disk(1, 0)), Some(disk(400, 0)), Some(disk(1, 1900)), None];
+        let others = [disk(1, 0), disk(400, 0), disk(1, 1900)];
         let others = (0..).map(NodeId).zip(others).collect();
         let faster = |own| Vec::from_iter(much_faster(own, &others).into_iter().map(|it| it.0));
         assert_eq!(faster(disk(50, 1000)), [0_u64; 0]);
         assert_eq!(faster(disk(2000, 0)), [0]);
-        assert_eq!(faster(disk(1, 2000)), [0, 3]);
-        assert_eq!(faster(disk(1, 4000)), [0, 1, 2, 3]);
+        assert_eq!(faster(disk(1, 2000)), [0]);
+        assert_eq!(faster(disk(1, 4000)), [0, 1, 2]);
     }
 }

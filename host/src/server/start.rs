@@ -354,7 +354,7 @@ fn cause(error: StartError, log: &Log, state: &watch::Receiver<Option<StateError
 
 /// Returns the environment of this machine. Connections profit from its look-ups of names.
 fn environment(config: &Config, tls: &Tls) -> Environment {
-    Environment::with_names(DynamicConfig::new(config.clone()), tls.names().clone())
+    Environment::here(DynamicConfig::new(config.clone()), tls.names().clone())
 }
 
 /// Adds the tasks that a simulation does not have.

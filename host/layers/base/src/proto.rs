@@ -1,5 +1,7 @@
 //! Generated code for the gRPC services, one module per package, and its codec.
 
+pub mod release_0_6;
+
 use std::marker::PhantomData;
 
 use prost::Message;
@@ -12,17 +14,27 @@ pub mod client {
     tonic::include_proto!("quorate.v1");
 }
 
-/// Joining, status and operations of frontends.
+/// The packages for calls between frontends. Generated code finds the messages of another package
+/// by such paths.
 #[allow(missing_docs, clippy::all, clippy::pedantic, reason = "generated")]
-pub mod cluster {
-    tonic::include_proto!("quorate.cluster.v1");
+mod packages {
+    pub mod cluster {
+        /// Joining, status and operations of frontends.
+        pub mod v1 {
+            tonic::include_proto!("quorate.cluster.v1");
+        }
+    }
+
+    pub mod peer {
+        /// Consensus between frontends: log, votes, snapshots, feeds and forwarded commands.
+        pub mod v1 {
+            tonic::include_proto!("quorate.peer.v1");
+        }
+    }
 }
 
-/// Consensus between frontends: log, votes, snapshots, feeds and forwarded commands.
-#[allow(missing_docs, clippy::all, clippy::pedantic, reason = "generated")]
-pub mod peer {
-    tonic::include_proto!("quorate.peer.v1");
-}
+pub use packages::cluster::v1 as cluster;
+pub use packages::peer::v1 as peer;
 
 /// The descriptors of all services, for reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

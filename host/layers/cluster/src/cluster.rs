@@ -474,7 +474,8 @@ mod tests {
         let log = Log::open(Arc::new(SimLogDevice::new()), LogOptions::default()).unwrap();
         let snapshots = Arc::new(MemorySnapshots::new(state, read_mark));
         let options = NodeOptions::new(node, cluster, generation, Profile::Fast);
-        let node = Node::start(options, log, Box::new(Ahead), snapshots).await.unwrap();
+        let clock = Arc::new(crate::raft::AgreedClock::unkept());
+        let node = Node::start(options, log, Box::new(Ahead), snapshots, clock).await.unwrap();
         let frontend = Frontend::new(FrontendKind::Follower, "127.0.0.1", 9010);
         node.initialize(&frontend.address()).await.unwrap();
         node.watch().wait_for(|known| known.is_leader).await.unwrap();

@@ -65,13 +65,9 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Returns the environment of this machine.
-    pub fn here(config: DynamicConfig) -> Self {
-        Self::with_names(config, Names::default())
-    }
-
-    /// Works as [`here`](Self::here), and shares the addresses of hosts with the users of `names`.
-    pub fn with_names(config: DynamicConfig, names: Names) -> Self {
+    /// Returns the environment of this machine. It shares the addresses of hosts with the users of
+    /// `names`.
+    pub fn here(config: DynamicConfig, names: Names) -> Self {
         let offset_us = faults::clock_offsets();
         Self {
             machine_id: faults::machine_id().unwrap_or_else(|| text(BOOT_ID)),
@@ -149,7 +145,7 @@ mod tests {
     #[tokio::test]
     async fn a_name_that_does_not_resolve_in_time_has_no_address() {
         let live = DynamicConfig::new(Config::from_settings(&Settings::new()).unwrap());
-        let mut here = Environment::here(live);
+        let mut here = Environment::here(live, Names::default());
         let deadline = Instant::now() + Duration::from_secs(60);
         // No DNS query can hold an empty label, so the resolver asks no server.
         assert!(here.look_up("host..invalid", deadline).await.is_empty());

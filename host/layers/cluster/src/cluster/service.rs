@@ -14,7 +14,7 @@ use crate::cluster::health::status::Offset;
 use crate::cluster::membership::admission::Newcomer;
 use crate::cluster::membership::announce::is_reachable;
 use crate::cluster::membership::confirm;
-use crate::cluster::membership::helper_watch::attach_leader;
+use crate::cluster::membership::helper_watch::leader_address;
 use crate::cluster::membership::initial::{survey, welcome};
 use crate::cluster::membership::peer_access::PeerCaller;
 use crate::cluster::membership::standing;
@@ -27,6 +27,7 @@ use crate::proto::cluster::{
     StatusResponse, SurveyRequest, SurveyResponse, TransferLeaderRequest, TransferLeaderResponse,
     Unregistered, join_response::Answer,
 };
+use crate::proto::release_0_6;
 use crate::state_machine::is_address;
 use crate::types::{
     Address, ConnectionId, Frontend, FrontendKind, HostCommand, Lsn, MembershipChange, MoveSource,
@@ -343,22 +344,17 @@ impl Service for Answering {
             response.digest_confirmed = machine.quarantine().is_none()
                 && machine.is_confirmed(Lsn(request.digest_lsn.saturating_add(1)));
         }
-        let mut response = Response::new(response);
-        if is_frontend {
-            self.cluster().node().pace().attach(response.metadata_mut());
-            self.health().attach_disk(response.metadata_mut());
-        }
         // A frontend that lacks the registry knows no caller. Its problem is why it lacks that.
-        match stranger {
+        response.causes = match stranger {
             Some(stranger) if has_registry => {
-                self.health().attach_refusal(stranger.refusal().message(), response.metadata_mut());
+                self.health().refusal_as_cause(stranger.refusal().message())
             }
-            _ => self.health().attach_causes(response.metadata_mut()),
-        }
+            _ => self.health().own_causes(),
+        };
         if request.sender != 0 {
-            attach_leader(self.cluster(), response.metadata_mut());
+            response.leader_address = leader_address(self.cluster()).unwrap_or_default();
         }
-        Ok(response)
+        Ok(release_0_6::status_out(response))
     }
 
     async fn announce(

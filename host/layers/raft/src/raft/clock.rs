@@ -29,8 +29,8 @@ pub struct AgreedClock {
     agreed: Mutex<Option<Reading>>,
     /// True until a time is agreed.
     is_awaited: Arc<AtomicBool>,
-    /// The clocks of the other voters. `None` for a release that does not tell.
-    voters: Mutex<BTreeMap<NodeId, (Instant, Option<u64>)>>,
+    /// The clocks of the other voters.
+    voters: Mutex<BTreeMap<NodeId, Reading>>,
 }
 
 /// A time in microseconds since 1970, and the moment at which it was read.
@@ -72,7 +72,7 @@ impl AgreedClock {
     }
 
     /// Returns a clock that nobody keeps, and for which no command waits.
-    pub(super) fn unkept() -> Self {
+    pub fn unkept() -> Self {
         let clock = Self::new(|| 0, || Duration::ZERO);
         clock.is_awaited.store(false, Ordering::Relaxed);
         clock
@@ -111,20 +111,19 @@ impl AgreedClock {
     }
 
     /// Records the clock that a voter had at a moment.
-    pub(super) fn note(&self, voter: NodeId, at: Instant, time_us: Option<u64>) {
+    pub(super) fn note(&self, voter: NodeId, at: Instant, time_us: u64) {
         let mut voters = self.voters.lock();
-        voters.retain(|_, (at, _)| at.elapsed() < READING_AGE_MAX);
-        voters.insert(voter, (at, time_us));
+        voters.retain(|_, Reading(_, at)| at.elapsed() < READING_AGE_MAX);
+        voters.insert(voter, Reading(time_us, at));
     }
 
     /// Compares the clock of this frontend, `own`, with those of the other voters.
     pub fn verdict(&self, own: NodeId, voters: &BTreeSet<NodeId>) -> Verdict {
         let own_us = self.machine_us();
         let mut clocks = vec![(own_us, own)];
-        for (voter, (at, time_us)) in self.voters.lock().iter() {
+        for (voter, reading @ Reading(_, at)) in self.voters.lock().iter() {
             if voters.contains(voter) && at.elapsed() < READING_AGE_MAX {
-                // A voter that does not tell its time cannot contradict.
-                clocks.push((time_us.map_or(own_us, |us| Reading(us, *at).now_us()), *voter));
+                clocks.push((reading.now_us(), *voter));
             }
         }
         clocks.sort_unstable();
@@ -156,11 +155,11 @@ mod tests {
     const SECOND_US: u64 = 1_000_000;
 
     /// Returns the verdict of voter 0 among `size` voters. The first ones have these clocks.
-    fn verdict(size: u64, seconds: &[Option<u64>]) -> Verdict {
-        let own_us = seconds[0].unwrap_or_default() * SECOND_US;
+    fn verdict(size: u64, seconds: &[u64]) -> Verdict {
+        let own_us = seconds[0] * SECOND_US;
         let clock = AgreedClock::new(move || own_us, || Duration::from_secs(5));
         for (voter, seconds) in (0..).zip(seconds).skip(1) {
-            clock.note(NodeId(voter), Instant::now(), seconds.map(|it| it * SECOND_US));
+            clock.note(NodeId(voter), Instant::now(), seconds * SECOND_US);
         }
         clock.verdict(NodeId(0), &(0..size).map(NodeId).collect())
     }
@@ -171,15 +170,14 @@ mod tests {
             Verdict::Others(seconds * SECOND_US, voters.iter().copied().map(NodeId).collect())
         };
         for (size, seconds, expected) in [
-            (1, &[Some(900)][..], Verdict::Own(900 * SECOND_US)),
-            (3, &[Some(100), Some(104), Some(900)], Verdict::Own(100 * SECOND_US)),
-            (3, &[Some(900), Some(100), Some(104)], others(100, &[1, 2])),
-            (3, &[Some(1), Some(100), Some(104)], others(100, &[1, 2])),
-            (3, &[Some(900), Some(100), Some(500)], Verdict::Split(500 * SECOND_US)),
-            (3, &[Some(900), Some(100)], Verdict::Split(100 * SECOND_US)),
-            (5, &[Some(900), Some(900), Some(100)], Verdict::Split(100 * SECOND_US)),
-            (3, &[Some(900)], Verdict::Unknown),
-            (3, &[Some(900), None], Verdict::Own(900 * SECOND_US)),
+            (1, &[900][..], Verdict::Own(900 * SECOND_US)),
+            (3, &[100, 104, 900], Verdict::Own(100 * SECOND_US)),
+            (3, &[900, 100, 104], others(100, &[1, 2])),
+            (3, &[1, 100, 104], others(100, &[1, 2])),
+            (3, &[900, 100, 500], Verdict::Split(500 * SECOND_US)),
+            (3, &[900, 100], Verdict::Split(100 * SECOND_US)),
+            (5, &[900, 900, 100], Verdict::Split(100 * SECOND_US)),
+            (3, &[900], Verdict::Unknown),
         ] {
             assert_eq!(verdict(size, seconds), expected, "{seconds:?} of {size}");
         }

@@ -70,9 +70,8 @@ impl Profile {
 /// The election timing of a frontend: the timeouts of its profile, or longer ones if the log's disk
 /// is slow or the other frontends are far away.
 ///
-/// The shortest timeout covers two fsyncs, and the longest one three, because a follower of release
-/// 0.4.0 answers heartbeats only after those. The longest timeout is the lease of a leader, which
-/// stops its heartbeats when no majority has replied for this long.
+/// The shortest timeout covers two fsyncs, and the longest one three. The longest timeout is the
+/// lease of a leader, which stops its heartbeats when no majority has replied for this long.
 ///
 /// The frontends of a cluster may have different timings, because their disks differ. Safety does
 /// not depend on time, because a majority confirms each read and each entry. Three rules make sure
@@ -157,16 +156,6 @@ impl Timing {
     /// Returns the shortest election timeout. No election begins earlier after a heartbeat.
     pub(super) fn shortest(&self) -> Duration {
         Duration::from_millis(self.shortest_ms)
-    }
-
-    /// Returns the longest fsync with which this timing works.
-    pub fn sync_time_max(&self) -> Duration {
-        Duration::from_millis((self.shortest_ms / 2).min(self.longest_ms / 3))
-    }
-
-    /// Returns the time after which a candidate has usually received this frontend's vote.
-    pub(super) fn vote_time(&self) -> Duration {
-        Duration::from_millis(self.vote_ms)
     }
 
     /// Returns the time that this frontend needs, after the last message of a leader, to start an
@@ -258,7 +247,6 @@ mod tests {
             for sync_ms in 0..=slowest {
                 let timing = Timing::new(profile, Duration::from_millis(sync_ms));
                 assert!(timing.shortest_ms >= 2 * sync_ms && timing.longest_ms >= 3 * sync_ms);
-                assert!(timing.sync_time_max() >= Duration::from_millis(sync_ms));
                 // An election starts only after several heartbeats were missed.
                 assert!(timing.longest_ms + timing.shortest_ms >= 5 * timing.heartbeat_ms);
                 assert!(2 * timing.shortest_ms >= 3 * timing.heartbeat_ms);
@@ -290,7 +278,7 @@ mod tests {
         for profile in PROFILES {
             for sync_ms in [0, 20, 200, 383] {
                 let timing = Timing::new(profile, Duration::from_millis(sync_ms));
-                let election = 4 * timing.lease() + 4 * timing.vote_time();
+                let election = 4 * timing.lease() + Duration::from_millis(4 * timing.vote_ms);
                 assert!(election < timing.contact_limit(), "{timing:?}");
                 let is_usual = profile != Profile::Wan && sync_ms <= 200;
                 assert_eq!(timing.contact_limit() == Duration::from_secs(4), is_usual);

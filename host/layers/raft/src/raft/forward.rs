@@ -27,6 +27,7 @@ use super::proposer::{Answer, ProposalBatch, ProposalClass, Queue};
 use super::receipts::{Flow, is_receipt};
 use super::stages::WriteStages;
 use crate::proto::peer::{Fate, ForwardReply, ForwardRequest};
+use crate::proto::release_0_6;
 use crate::types::{
     Action, Command, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, HostCommand, Lsn, Outcome, Rejection,
 };
@@ -43,9 +44,6 @@ const PART_BYTES_MAX: usize = 4 << 20;
 const OUTCOMES_BYTES_MAX: usize = 128 << 20;
 /// Longest wait until the leader accepts the stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(1);
-/// The byte before a command that a leader with a full disk is to take. No command begins with it,
-/// so a leader of a release before 0.4.0 refuses the command. The byte is not logged.
-const INSISTS: u8 = 0xfe;
 
 /// The gRPC stream on which this frontend sends commands to the leader and receives their outcomes.
 pub(super) struct Link {
@@ -103,14 +101,13 @@ impl Link {
             return false;
         };
         self.groups += 1;
-        let (mut commands, first_attempt) = (mem::take(&mut batch.commands), batch.first_attempt);
-        for command in commands.iter_mut().filter(|_| batch.insists) {
-            *command = [&[INSISTS], &command[..]].concat().into();
-        }
+        let commands = mem::take(&mut batch.commands);
+        let (first_attempt, insists) = (batch.first_attempt, batch.insists);
         let bytes = commands.iter().map(Bytes::len).sum();
         self.unanswered.sent(bytes);
         self.pending.insert(self.groups, (Instant::now(), commands.len(), bytes, batch));
-        slot.send(ForwardRequest { group: self.groups, commands, first_attempt });
+        let request = ForwardRequest { group: self.groups, commands, first_attempt, insists };
+        slot.send(release_0_6::forward_out(request));
         true
     }
 
@@ -243,14 +240,11 @@ struct Accepted {
 }
 
 fn accept(
-    mut request: ForwardRequest,
+    request: ForwardRequest,
     queue: &Queue,
     leadership: &watch::Receiver<Leadership>,
 ) -> Result<Accepted, Status> {
-    let insists = request.commands.iter().all(|command| command.first() == Some(&INSISTS));
-    for command in request.commands.iter_mut().filter(|_| insists) {
-        *command = command.slice(1..);
-    }
+    let request = release_0_6::forward_in(request);
     let commands = request.commands.len();
     let bytes: usize = request.commands.iter().map(Bytes::len).sum();
     if commands == 0 || commands > ENTRY_COMMANDS_MAX || bytes > ENTRY_BYTES_MAX {
@@ -272,7 +266,7 @@ fn accept(
             Ok(action) => {
                 let class = ProposalClass::of(&action, request.first_attempt);
                 // A group has commands of modules or of the host, never both: see `Origin::Here`.
-                if class.is_of_module() && queue.is_full() && !insists {
+                if class.is_of_module() && queue.is_full() && !request.insists {
                     refused.get_or_insert(Answer::NoSpace);
                 }
                 class

@@ -316,7 +316,7 @@ impl Node {
     /// their outcome only if it arrives before the node stops; the others fail.
     pub async fn shutdown(&self) {
         // `successor` returns a voter only on a leader.
-        if let Some(successor) = watch::successor(&self.raft) {
+        if let Some(successor) = watch::successor(&self.raft, |_| true) {
             let mut leadership = self.leadership.clone();
             let handover = async {
                 self.raft.trigger().transfer_leader(successor).await.ok();

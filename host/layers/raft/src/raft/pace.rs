@@ -5,9 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use prost::Message as _;
 use tokio::time::Instant;
-use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::receipts::{Flow, Message};
 use super::round_trips::RoundTrips;
@@ -16,9 +14,6 @@ use crate::storage::Log;
 use crate::storage::log::DiskSpeed;
 use crate::types::{FrontendProblem, FrontendProblemKind, NodeId};
 
-const PACE_KEY: &str = "quorate-pace-bin";
-/// The metadata key of [`Pace::write_limit`], from release 0.6.0 on.
-const WRITE_LIMIT_KEY: &str = "quorate-write-limit";
 /// The time for which the report of another frontend counts.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
 /// The fsyncs until an entry is durable: those of earlier entries, of the fence file, and its own.
@@ -66,35 +61,35 @@ impl Pace {
         });
         disk.into_iter().chain(link)
     }
+}
 
-    /// Adds this pace to an answer.
-    pub fn attach(self, metadata: &mut MetadataMap) {
+impl From<Pace> for peer::Pace {
+    fn from(pace: Pace) -> Self {
         let us = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
-        let message = peer::Pace {
-            usual_sync_us: us(self.disk.usual),
-            last_sync_us: us(self.disk.last),
-            writing_us: us(self.disk.writing),
-            is_disk_slow: self.disk.is_slow,
-            slow_link_bytes_per_second: self.slow_link,
-        };
-        metadata.insert_bin(PACE_KEY, MetadataValue::from_bytes(&message.encode_to_vec()));
-        if let Some(write_limit) = self.write_limit {
-            metadata.insert(WRITE_LIMIT_KEY, write_limit.into());
+        Self {
+            usual_sync_us: us(pace.disk.usual),
+            last_sync_us: us(pace.disk.last),
+            writing_us: us(pace.disk.writing),
+            is_disk_slow: pace.disk.is_slow,
+            slow_link_bytes_per_second: pace.slow_link,
+            write_limit_bytes_per_second: pace.write_limit,
         }
     }
+}
 
-    /// Reads the pace of an answer. Releases before 0.5.0 send none.
-    pub fn read(metadata: &MetadataMap) -> Option<Self> {
-        let message = peer::Pace::decode(metadata.get_bin(PACE_KEY)?.to_bytes().ok()?).ok()?;
+impl From<peer::Pace> for Pace {
+    fn from(message: peer::Pace) -> Self {
         let disk = DiskSpeed {
             usual: Duration::from_micros(message.usual_sync_us),
             last: Duration::from_micros(message.last_sync_us),
             writing: Duration::from_micros(message.writing_us),
             is_slow: message.is_disk_slow,
         };
-        let write_limit =
-            metadata.get(WRITE_LIMIT_KEY).and_then(|it| it.to_str().ok()?.parse().ok());
-        Some(Self { disk, slow_link: message.slow_link_bytes_per_second, write_limit })
+        Self {
+            disk,
+            slow_link: message.slow_link_bytes_per_second,
+            write_limit: message.write_limit_bytes_per_second,
+        }
     }
 }
 
@@ -110,8 +105,7 @@ pub(super) struct Paces {
 }
 
 struct Report {
-    disk: Option<DiskSpeed>,
-    write_limit: Option<u64>,
+    pace: Pace,
     at: Instant,
 }
 
@@ -168,29 +162,27 @@ impl Paces {
         }
     }
 
-    pub fn note_report(&self, peer: NodeId, pace: Option<Pace>) {
-        self.note_link(pace.unwrap_or_default());
-        let write_limit = pace.and_then(|pace| pace.write_limit);
-        let report = Report { disk: pace.map(|pace| pace.disk), write_limit, at: Instant::now() };
-        self.reports.lock().insert(peer, report);
+    pub fn note_report(&self, peer: NodeId, pace: Pace) {
+        self.note_link(pace);
+        self.reports.lock().insert(peer, Report { pace, at: Instant::now() });
     }
 
     pub fn has_reported_within(&self, peer: NodeId, limit: Duration) -> bool {
         self.reports.lock().get(&peer).is_some_and(|report| report.at.elapsed() < limit)
     }
 
-    /// Returns the frontends that have just answered a probe, each with its disk if it tells.
-    pub fn disks(&self) -> BTreeMap<NodeId, Option<DiskSpeed>> {
+    /// Returns the frontends that have just answered a probe, each with its disk.
+    pub fn disks(&self) -> BTreeMap<NodeId, DiskSpeed> {
         let mut reports = self.reports.lock();
         reports.retain(|_, report| report.at.elapsed() < REPORT_AGE_MAX);
-        reports.iter().map(|(peer, report)| (*peer, report.disk)).collect()
+        reports.iter().map(|(peer, report)| (*peer, report.pace.disk)).collect()
     }
 
     /// Returns the lowest write limit of the frontends that have just answered a probe.
     pub fn others_write_limit(&self) -> Option<u64> {
         let reports = self.reports.lock();
         let recent = reports.values().filter(|report| report.at.elapsed() < REPORT_AGE_MAX);
-        recent.filter_map(|report| report.write_limit).min()
+        recent.filter_map(|report| report.pace.write_limit).min()
     }
 
     /// Returns the time that the slowest of these disks may need for an entry.
@@ -209,7 +201,7 @@ impl Paces {
     }
 
     fn slowest(&self) -> Duration {
-        let disks = self.disks().into_values().flatten().chain([self.log.speed()]);
+        let disks = self.disks().into_values().chain([self.log.speed()]);
         let working = disks.filter(|disk| !disk.hangs());
         working.map(|disk| disk.worst()).max().unwrap_or_default().min(DiskSpeed::SLOWEST)
     }

@@ -30,7 +30,7 @@ use parking_lot::Mutex;
 pub(super) use petitioners::Petitioners;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 pub(super) use unanswered::Unanswered;
 
 use super::Raft;
@@ -38,13 +38,13 @@ use super::clock::AgreedClock;
 use super::leadership::Leadership;
 use super::lease::Lease;
 use super::network::{GrpcChannel, Peers, Remote};
-use super::pace::Pace;
 use super::route::RouteCheck;
 use super::snapshot::{Receiver, Transfer};
 use super::state_machine::ApplyStatus;
 use crate::proto::peer::probes_client::ProbesClient;
 use crate::proto::peer::probes_server::{Probes as ProbesService, ProbesServer};
 use crate::proto::peer::{ProbeReply, ProbeRequest};
+use crate::proto::release_0_6;
 use crate::types::NodeId;
 
 /// Time between two probes of a voter. Other frontends probe half as often.
@@ -159,11 +159,8 @@ impl Findings {
 
 /// The answer to a probe.
 struct Answer {
-    /// `None` from a release that knows no probes.
-    reply: Option<ProbeReply>,
+    reply: ProbeReply,
     took: Duration,
-    /// The number of voters that ask the other frontend for pre-votes.
-    petitioners: usize,
 }
 
 impl Answer {
@@ -211,8 +208,7 @@ impl Probes {
         let began = Instant::now();
         let limit = remote.round_trips.patience(TIMEOUT);
         let reply = match timeout(limit, client.probe(remote.request(request))).await {
-            Ok(Ok(reply)) => Some(reply),
-            Ok(Err(status)) if status.code() == Code::Unimplemented => None,
+            Ok(Ok(response)) => release_0_6::probe_in(response),
             Ok(Err(status)) => return Err(Cause::Unreachable(status.message().to_owned())),
             Err(_elapsed) if padding_bytes > 0 => {
                 return Err(Cause::Unreachable(format!("no answer to {padding_bytes} bytes")));
@@ -221,9 +217,8 @@ impl Probes {
         };
         let took = began.elapsed();
         self.lease.round_trips.note(peer, took);
-        self.lease.paces.note_report(peer, reply.as_ref().and_then(|it| Pace::read(it.metadata())));
-        let petitioners = reply.as_ref().map_or(0, |it| Petitioners::read(it.metadata()));
-        Ok(Answer { reply: reply.map(Response::into_inner), took, petitioners })
+        self.lease.paces.note_report(peer, reply.pace.unwrap_or_default().into());
+        Ok(Answer { reply, took })
     }
 
     pub(super) fn leader_lsn(&self) -> u64 {
@@ -289,7 +284,7 @@ impl ProbesService for Probes {
             let unserved = findings.served.elapsed().max(unfed).min(findings.following.elapsed());
             (unserved, findings.cause == Some(Cause::DoesNotCommit), findings.stalls_early)
         };
-        let mut response = Response::new(ProbeReply {
+        Ok(release_0_6::probe_out(ProbeReply {
             term,
             leads,
             is_stuck,
@@ -298,9 +293,8 @@ impl ProbesService for Probes {
             unserved_ms: u64::try_from(unserved.as_millis()).unwrap_or(u64::MAX),
             clock_us: self.clock.machine_us(),
             agreed_us: self.clock.checked_us(),
-        });
-        self.lease.paces.own().attach(response.metadata_mut());
-        self.lease.petitioners.attach(response.metadata_mut());
-        Ok(response)
+            pace: Some(self.lease.paces.own().into()),
+            petitioners: self.lease.petitioners.count() as u64,
+        }))
     }
 }

@@ -21,8 +21,8 @@ use tonic::{Request, Status};
 
 use crate::faults::{Repair, lacks};
 
-/// The metadata key by which a caller says that it understands receipts.
-pub(super) const RECEIPTS_KEY: &str = "quorate-receipts";
+/// The calls of the service `Peer` whose replies have receipts among them.
+const UPLOADS: [&str; 3] = ["/Append", "/Forward", "/InstallSnapshot"];
 /// The bytes that earn a receipt: more than any packet, and less than a full frame of HTTP/2.
 const RECEIPT_BYTES: usize = 12 << 10;
 /// The time in which a reply makes the receipt needless.
@@ -54,7 +54,7 @@ pub(super) struct Message {
 }
 
 impl Arrivals {
-    /// Returns the counts of a call. They stay at 0 if the caller wants no receipts.
+    /// Returns the counts of a call. They stay at 0 unless its service is [`Metered`].
     pub fn of<T>(request: &Request<T>) -> Self {
         request.extensions().get::<Self>().cloned().unwrap_or_default()
     }
@@ -160,7 +160,7 @@ impl<S: Service<http::Request<Body>>> Service<http::Request<Body>> for Metered<S
     }
 
     fn call(&mut self, mut request: http::Request<Body>) -> S::Future {
-        if request.headers().contains_key(RECEIPTS_KEY) {
+        if UPLOADS.iter().any(|call| request.uri().path().ends_with(call)) {
             let arrivals = Arrivals::default();
             request.extensions_mut().insert(arrivals.clone());
             request = request.map(|body| arrivals.count(body));

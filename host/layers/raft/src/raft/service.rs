@@ -7,8 +7,7 @@
 //! granted before the frontend is admitted, and none if the voter or the candidate has lost entries
 //! that it had acknowledged (see `fence`).
 //!
-//! A voter that has just voted grants no pre-vote until its disk has had time for that election. A
-//! candidate of release 0.4.0 does not wait for a slow vote: see `answer_impatient`.
+//! A voter that has just voted grants no pre-vote until its disk has had time for that election.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -31,9 +30,9 @@ use super::lease::{Lease, Standing};
 use super::pace::MEASURED_BYTES_MIN;
 use super::proposer::Queue;
 use super::read_index::Quorum;
-use super::receipts::{Arrivals, Flow, RECEIPTS_KEY};
+use super::receipts::{Arrivals, Flow};
 use super::route::RouteCheck;
-use super::snapshot::{Parts, Receiver};
+use super::snapshot::Receiver;
 use super::terms::TermLimit;
 use super::turns::Table;
 use super::wire::WireError;
@@ -47,6 +46,7 @@ use crate::proto::peer::{
     TransferLeaderReply, TransferLeaderRequest, TurnReply, TurnRequest, VoteReply,
     VoteRequest as VoteMessage,
 };
+use crate::proto::release_0_6;
 use crate::storage::Log;
 use crate::types::{LogId, NodeId, TypeConfig, Vote};
 
@@ -75,8 +75,6 @@ pub struct Service {
     pub(super) votes_from: Instant,
     /// The last heartbeat that this frontend could answer.
     pub(super) heard: LeaderContact,
-    /// The last heartbeat that has arrived, answered or not.
-    pub(super) called: LeaderContact,
     pub(super) majority: MajorityContact,
     pub(super) fence: Fence,
     pub(super) quorum: Arc<Quorum>,
@@ -228,30 +226,6 @@ impl Service {
             && !log.speed().hangs()
             && !lacks(Repair::PromptHeartbeats)
     }
-
-    /// Answers the pre-vote of a candidate that would not wait until this frontend has stored its
-    /// vote. `response` grants it.
-    ///
-    /// If both logs end with the same entry, this frontend can be elected itself, because it waits
-    /// for votes long enough. It then refuses until it has had time for an election of its own. It
-    /// is also the better leader: the lease of the candidate would end before this frontend has
-    /// stored an entry.
-    ///
-    /// Otherwise it votes now. The candidate repeats the pre-vote with the same term until it gets
-    /// a reply in time. By then the vote is durable, and the election gets it at once.
-    async fn answer_impatient(
-        &self,
-        request: VoteRequest<TypeConfig>,
-        response: VoteResponse<TypeConfig>,
-    ) -> Result<VoteResponse<TypeConfig>, Status> {
-        let silence = self.called.age();
-        if response.last_log_id == request.last_log_id
-            && silence.is_some_and(|silence| silence < self.lease.timing().own_election())
-        {
-            return Ok(VoteResponse::new(response.vote, response.last_log_id, false));
-        }
-        self.vote_freely(request).await
-    }
 }
 
 #[tonic::async_trait]
@@ -322,7 +296,6 @@ impl Peer for Service {
         let (majority, age_ms) = (self.majority.clone(), request.majority_age_ms.unwrap_or(0));
         let request = append_in(&self.raft, sender, request)?;
         let arrived = Instant::now();
-        self.called.note(arrived);
         self.lease.note_heartbeat(sender);
         let (previous, last) =
             (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
@@ -357,19 +330,15 @@ impl Peer for Service {
     }
 
     async fn pre_vote(&self, request: Request<VoteMessage>) -> Result<Response<VoteReply>, Status> {
-        let patience = Duration::from_millis(request.get_ref().patience_ms);
         let request = self.ballot(request)?;
         // The candidate can be reached. If this frontend leads and pauses after failed calls to it,
         // it sends entries again at once.
         let candidate = request.vote.leader_id.node_id;
         self.raft.trigger().reset_backoff([candidate]).await.map_err(stopped)?;
         self.lease.petitioners.note(candidate);
-        let mut response = self.would_vote(&request).await?;
+        let response = self.would_vote(&request).await?;
         if response.vote_granted {
             self.lease.note_promise(request.vote.leader_id.term);
-        }
-        if response.vote_granted && patience < self.lease.timing().vote_time() {
-            response = self.answer_impatient(request, response).await?;
         }
         Ok(Response::new(wire::voted_out(&response, &self.fence.known())))
     }
@@ -421,22 +390,15 @@ impl Peer for Service {
     ) -> Result<Response<Self::InstallSnapshotStream>, Status> {
         self.route.check(request.metadata())?;
         let arrivals = Arrivals::of(&request);
-        let wish = request.metadata().get(RECEIPTS_KEY).cloned();
         let counted = arrivals.clone();
         let paces = Arc::clone(&self.lease.paces);
         // Chunks follow each other without a pause, so small ones are measured together.
         let messages = request
             .into_inner()
             .inspect(move |_| paces.note_message(counted.take_message(MEASURED_BYTES_MIN)));
-        let replies = self
-            .receiver
-            .serve(Parts { messages: messages.boxed(), are_confirmed: wish.is_some() });
-        let mut response =
-            Response::new(arrivals.among(replies, self.lease.paces.inflow.clone()).boxed());
-        if let Some(wish) = wish {
-            response.metadata_mut().insert(RECEIPTS_KEY, wish);
-        }
-        Ok(response)
+        let replies = self.receiver.serve(messages.boxed());
+        let replies = arrivals.among(replies, self.lease.paces.inflow.clone());
+        Ok(release_0_6::snapshot_replies_out(replies.boxed()))
     }
 
     async fn read_index(

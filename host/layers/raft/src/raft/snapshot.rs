@@ -29,7 +29,7 @@ use std::time::Duration;
 pub(super) use holds::Holds;
 pub use holds::Needs;
 use openraft::storage::SnapshotMeta;
-pub(super) use receive::{Parts, Receiver};
+pub(super) use receive::Receiver;
 pub(super) use send::{Transfer, send};
 
 use crate::storage::snapshots::{Manifest, Snapshots, StoredSnapshot};

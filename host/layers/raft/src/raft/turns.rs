@@ -1,8 +1,8 @@
 //! Lets the frontends take turns at changing an object, in the order in which they ask the leader.
 //!
 //! A turn only saves work that a conflict would waste. It is in the leader's memory, never in the
-//! log, and nothing relies on it. A frontend goes on without it if the leader does not answer, has
-//! changed or is of an older release.
+//! log, and nothing relies on it. A frontend goes on without it if the leader does not answer or
+//! has changed.
 
 mod table;
 

@@ -3,39 +3,29 @@
 //! The frontend that sees an error is not always the one that it is about: a helper refuses a
 //! frontend that wants to join, and a leader cannot send to a follower. So each status carries the
 //! causes that its sender knows, and `SHOW FRONTENDS` puts them into the right rows.
-//! They travel as metadata, because the released message cannot grow.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::Health;
 use super::status::Asked;
-use crate::proto::cluster::StatusResponse;
+use crate::proto::cluster::Cause;
 use crate::state_machine::MachineView;
 use crate::types::{FrontendProblem, FrontendProblemKind as Kind, Lsn, ModuleDigest, NodeId};
 
-/// The metadata key of the causes in an answer with a status. The value is a list in JSON.
-const CAUSES_KEY: &str = "quorate-causes-bin";
-/// Maximum size of that list in bytes. A header that is too large would fail the whole call.
-const LIST_BYTES_MAX: usize = 8 << 10;
+/// Maximum number of causes in a status.
+const CAUSES_MAX: usize = 64;
 /// Maximum length of the text of one cause, in bytes.
 const TEXT_BYTES_MAX: usize = 1000;
 /// Maximum number of upstreams whose errors an observer reports.
 const UPSTREAMS_MAX: usize = 3;
 /// The time for which the refusal of a new address counts. A frontend that runs asks again in it.
 const MOVE_TTL: Duration = Duration::from_secs(15);
-/// The problem of a frontend of an earlier release that keeps its status from the caller.
-const WITHHELD: &str = "it does not take the frontend that asks for a member, and tells it no \
-                        status; its fe.log has the reason";
 
-/// A problem, and the id of the frontend that has it.
-type Cause = (u64, FrontendProblem);
-
-/// The errors that the tasks of this frontend have seen, and those that other frontends report.
+/// The errors that the tasks of this frontend have seen.
 #[derive(Default)]
 pub(in crate::cluster) struct Causes {
     /// The modules that this frontend cannot load at the moment.
@@ -48,8 +38,6 @@ pub(in crate::cluster) struct Causes {
     moves: Mutex<BTreeMap<NodeId, (Instant, String)>>,
     /// The problems that the helpers have shown.
     helpers: Mutex<Vec<String>>,
-    /// The causes in the last answer of each other frontend.
-    reported: Mutex<BTreeMap<NodeId, Vec<Cause>>>,
 }
 
 impl Causes {
@@ -92,22 +80,6 @@ impl Causes {
     pub fn note_helpers(&self, problems: Vec<String>) {
         *self.helpers.lock() = problems;
     }
-
-    /// Keeps the causes in the answer of another frontend.
-    pub(super) fn read(&self, node: NodeId, status: &StatusResponse, metadata: &MetadataMap) {
-        let list = metadata.get_bin(CAUSES_KEY).and_then(|value| value.to_bytes().ok());
-        let causes = match list {
-            Some(list) => serde_json::from_slice(&list).unwrap_or_default(),
-            None if status.version.is_empty() => vec![(node.0, Kind::Unreachable.of(WITHHELD))],
-            None => Vec::new(),
-        };
-        self.reported.lock().insert(node, causes);
-    }
-
-    /// Forgets the answers of frontends that are not registered any more.
-    pub(super) fn retain(&self, is_registered: impl Fn(&NodeId) -> bool) {
-        self.reported.lock().retain(|node, _| is_registered(node));
-    }
 }
 
 fn awaits_join(view: &MachineView, node: NodeId) -> bool {
@@ -116,7 +88,7 @@ fn awaits_join(view: &MachineView, node: NodeId) -> bool {
 
 impl Health {
     /// Returns the causes that this frontend has seen itself.
-    fn own_causes(&self) -> Vec<Cause> {
+    pub(in crate::cluster) fn own_causes(&self) -> Vec<Cause> {
         let cluster = self.cluster();
         let (causes, view) = (cluster.causes(), cluster.machine().view());
         let mut own = Vec::new();
@@ -139,7 +111,7 @@ impl Health {
         own.extend(causes.helpers.lock().iter().map(|problem| Kind::ForeignHelper.of(problem)));
 
         let id = cluster.identity().node.0;
-        let mut all: Vec<Cause> = own.into_iter().map(|problem| (id, problem)).collect();
+        let mut all: Vec<_> = own.into_iter().map(|problem| (id, problem)).collect();
         for (node, reason) in cluster.node().replication_failures() {
             let text = format!("the leader cannot send it the log: {reason}");
             all.push((node.0, Kind::ReplicationFailed.of(text)));
@@ -156,75 +128,61 @@ impl Health {
                 all.push((node.0, Kind::Moved.of(problem)));
             }
         }
-        all
-    }
-
-    /// Adds the causes that this frontend has seen to its answer to another frontend.
-    pub(in crate::cluster) fn attach_causes(&self, metadata: &mut MetadataMap) {
-        attach(self.own_causes(), metadata);
+        messages(all)
     }
 
     /// Tells a caller why it does not count as a frontend, and gets no status.
-    pub(in crate::cluster) fn attach_refusal(&self, refusal: &str, metadata: &mut MetadataMap) {
+    pub(in crate::cluster) fn refusal_as_cause(&self, refusal: &str) -> Vec<Cause> {
         let text = format!("it refuses the frontend that asks: {refusal}");
-        attach(vec![(self.cluster().identity().node.0, Kind::Unreachable.of(text))], metadata);
+        messages(vec![(self.cluster().identity().node.0, Kind::Unreachable.of(text))])
     }
 
     /// Returns the causes that are known about a frontend: first its own, then those of the others
     /// that have just answered.
     pub(super) fn causes_of(&self, node: NodeId, asked: &[Asked]) -> Vec<FrontendProblem> {
-        let mut witnesses: Vec<_> = asked.iter().filter(|one| one.status.is_ok()).collect();
+        let mut witnesses: Vec<_> = asked.iter().collect();
         witnesses.sort_by_key(|witness| witness.node != node);
 
         let mut known = Vec::new();
         for witness in witnesses {
+            let Ok(status) = &witness.status else { continue };
             if witness.node == self.cluster().identity().node {
                 known.extend(self.own_causes());
-            } else if let Some(causes) = self.cluster().causes().reported.lock().get(&witness.node)
-            {
-                known.extend_from_slice(causes);
+            } else {
+                known.extend_from_slice(&status.causes);
             }
         }
-        known.into_iter().filter(|(id, _)| *id == node.0).map(|(_, problem)| problem).collect()
+        known.into_iter().filter(|cause| cause.node == node.0).map(problem).collect()
     }
 }
 
-/// Adds as many causes to an answer as fit.
-fn attach(mut causes: Vec<Cause>, metadata: &mut MetadataMap) {
-    for (_, problem) in &mut causes {
-        problem.text.truncate(problem.text.floor_char_boundary(TEXT_BYTES_MAX));
-    }
-    let mut list = serde_json::json!(causes).to_string();
-    while list.len() > LIST_BYTES_MAX {
-        causes.pop();
-        list = serde_json::json!(causes).to_string();
-    }
-    metadata.insert_bin(CAUSES_KEY, MetadataValue::from_bytes(list.as_bytes()));
+/// Returns as much as a status may have of some problems, each with the id of its frontend.
+fn messages(problems: Vec<(u64, FrontendProblem)>) -> Vec<Cause> {
+    let message = |(node, FrontendProblem { kind, mut text }): (u64, FrontendProblem)| {
+        text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+        let kind = serde_json::json!(kind).as_str().unwrap_or_default().to_owned();
+        Cause { node, kind, text }
+    };
+    problems.into_iter().take(CAUSES_MAX).map(message).collect()
+}
+
+fn problem(cause: Cause) -> FrontendProblem {
+    let kind: Kind = serde_json::from_value(cause.kind.into()).unwrap_or(Kind::Unknown);
+    kind.of(cause.text)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn received(version: &str, metadata: &MetadataMap) -> Vec<Cause> {
-        let status = StatusResponse { version: version.to_owned(), ..StatusResponse::default() };
-        let causes = Causes::default();
-        causes.read(NodeId(2), &status, metadata);
-        causes.reported.into_inner().remove(&NodeId(2)).unwrap_or_default()
-    }
-
     #[test]
     fn many_long_causes_are_cut_and_the_first_ones_arrive() {
-        let long = |id| (id, Kind::ModuleFailed.of("ä".repeat(5000)));
-        let mut metadata = MetadataMap::new();
-        attach((0..100).map(long).collect(), &mut metadata);
-        let cut = |id| (id, Kind::ModuleFailed.of("ä".repeat(TEXT_BYTES_MAX / 2)));
-        assert_eq!(received("0.6.0", &metadata), Vec::from_iter((0..7).map(cut)));
-    }
+        let long = |node| (node, Kind::ModuleFailed.of("ä".repeat(5000)));
+        let sent = messages((0..100).map(long).collect());
+        assert!(sent.iter().map(|cause| cause.node).eq(0..CAUSES_MAX as u64));
 
-    #[test]
-    fn an_earlier_release_that_withholds_its_status_has_a_problem() {
-        assert_eq!(received("0.5.0", &MetadataMap::new()), []);
-        assert_eq!(received("", &MetadataMap::new()), [(2, Kind::Unreachable.of(WITHHELD))]);
+        let cut = Kind::ModuleFailed.of("ä".repeat(TEXT_BYTES_MAX / 2));
+        assert_eq!(sent[0].kind, "module_failed");
+        assert_eq!(problem(sent[0].clone()), cut);
     }
 }

@@ -4,15 +4,11 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use quorate_wire::Failure;
-use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::Health;
 use crate::raft::ProposeError;
 use crate::storage::space::DiskUse;
 use crate::types::NodeId;
-
-/// The metadata key of the description in an answer with a status.
-const DISK_KEY: &str = "quorate-disk-bin";
 
 #[derive(Default)]
 pub(super) struct Disks {
@@ -63,17 +59,13 @@ impl Health {
         Some(format!(" ({described})"))
     }
 
-    pub(in crate::cluster) fn attach_disk(&self, metadata: &mut MetadataMap) {
-        if let Some(used) = self.disk_use().filter(|_| self.cluster().node().proposer().is_full()) {
-            metadata.insert_bin(DISK_KEY, MetadataValue::from_bytes(used.to_string().as_bytes()));
-        }
-    }
-
-    pub(super) fn read_disk(&self, node: NodeId, metadata: &MetadataMap) {
+    /// Keeps the description in the status of another frontend, which is empty if it has room.
+    pub(super) fn note_other_disk(&self, node: NodeId, disk_use: &str) {
         let mut others = self.disks().others.lock();
-        match metadata.get_bin(DISK_KEY).and_then(|value| value.to_bytes().ok()) {
-            Some(text) => others.insert(node, String::from_utf8_lossy(&text).into_owned()),
-            None => others.remove(&node),
-        };
+        if disk_use.is_empty() {
+            others.remove(&node);
+        } else {
+            others.insert(node, disk_use.to_owned());
+        }
     }
 }

@@ -87,7 +87,7 @@ impl Health {
         {
             full.text.extend(self.disk_remark(one.node));
         }
-        problems.extend(self.pace(one).into_iter().flat_map(crate::raft::Pace::problems));
+        problems.extend(one.pace().problems());
         problems.extend(self.cluster().time_problem().filter(|_| leads));
         vec![
             text(&frontend.name()),

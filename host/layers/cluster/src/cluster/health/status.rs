@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::cluster::health::commits::{CommitAges, CommitTimeline, micros};
@@ -17,6 +16,7 @@ use crate::cluster::membership::standing::is_of_other_cluster;
 use crate::cluster::{Cluster, VERSION};
 use crate::documents::Documents;
 use crate::proto::cluster::{StatusRequest, StatusResponse};
+use crate::proto::release_0_6;
 use crate::raft::Pace;
 use crate::types::{Frontend, Lsn, NodeId};
 use crate::wasm::Module;
@@ -69,6 +69,11 @@ impl Asked {
     pub fn name(&self) -> String {
         self.frontend.address()
     }
+
+    /// Returns the pace in the frontend's answer, or one without delays if there is none.
+    pub fn pace(&self) -> Pace {
+        self.status.as_ref().ok().and_then(|status| status.pace).unwrap_or_default().into()
+    }
 }
 
 /// Reports the status of this frontend and asks the others for theirs. Cheap to clone.
@@ -83,8 +88,6 @@ struct Inner {
     address: Arc<AddressRecord>,
     documents: Documents,
     last_seen: LastSeen,
-    /// The pace in the last answer of each other frontend.
-    paces: Mutex<BTreeMap<NodeId, Pace>>,
     disks: Disks,
     is_leaving: AtomicBool,
 }
@@ -104,7 +107,6 @@ impl Health {
             address,
             documents,
             last_seen,
-            paces: Mutex::default(),
             disks: Disks::default(),
             is_leaving,
         };
@@ -149,6 +151,8 @@ impl Health {
         let stalled = raft.stopped.clone().or(quarantine).or_else(|| raft.stalled.clone());
         let stalled = stalled.or_else(|| cluster.machine().hang());
         let contact = self.contact_problem();
+        let low_on_disk = cluster.node().proposer().is_full();
+        let disk_use = if low_on_disk { self.disk_use() } else { None };
         StatusResponse {
             term: raft.term,
             leader: raft.leader.map_or(0, |node| node.0),
@@ -162,7 +166,7 @@ impl Health {
             stalled: stalled.unwrap_or_default(),
             snapshot_lsn: number(raft.snapshot_lsn),
             purged_lsn: number(raft.purged_lsn),
-            low_on_disk: cluster.node().proposer().is_full(),
+            low_on_disk,
             hops: upstream.as_ref().map_or(0, |upstream| upstream.hops + 1),
             upstream: upstream.map(|upstream| upstream.address).unwrap_or_default(),
             feeds: u32::try_from(cluster.node().feeds()).unwrap_or(u32::MAX),
@@ -186,6 +190,10 @@ impl Health {
             contact_problem: contact.unwrap_or_default(),
             document_problem: self.inner.documents.problem().unwrap_or_default(),
             is_leaving: self.inner.is_leaving.load(Ordering::Acquire),
+            pace: Some(cluster.node().pace().into()),
+            disk_use: disk_use.map(|used| used.to_string()).unwrap_or_default(),
+            causes: Vec::new(),
+            leader_address: String::new(),
         }
     }
 
@@ -228,14 +236,6 @@ impl Health {
         self.inner.last_seen.merged(heard)
     }
 
-    /// Returns the pace of a frontend that was just asked.
-    pub fn pace(&self, one: &Asked) -> Option<Pace> {
-        if one.node == self.cluster().identity().node {
-            return Some(self.cluster().node().pace());
-        }
-        self.inner.paces.lock().get(&one.node).copied().filter(|_| one.status.is_ok())
-    }
-
     /// Asks all registered frontends for their status at once. Takes at most one second, unless a
     /// link is long or slow.
     pub async fn ask_all(&self) -> Vec<Asked> {
@@ -244,9 +244,7 @@ impl Health {
         cluster.close_unregistered(&frontends);
         self.inner.last_seen.retain(&frontends);
         let is_registered = |node: &NodeId| frontends.iter().any(|(known, _)| known == node);
-        self.inner.paces.lock().retain(|node, _| is_registered(node));
         self.inner.disks.others.lock().retain(|node, _| is_registered(node));
-        cluster.causes().retain(is_registered);
         join_all(frontends.into_iter().map(|(node, frontend)| async move {
             if node == cluster.identity().node {
                 let status = self.status();
@@ -321,12 +319,10 @@ impl Health {
         let limit = self.cluster().node().patience(self.cluster().at_distance(STATUS_TIMEOUT));
         match tokio::time::timeout(limit, client.status(request)).await {
             Ok(Ok(response)) => {
-                let pace = Pace::read(response.metadata()).unwrap_or_default();
-                self.cluster().node().note_link(pace);
-                self.read_disk(node, response.metadata());
-                self.cluster().causes().read(node, response.get_ref(), response.metadata());
-                self.inner.paces.lock().insert(node, pace);
-                Ok(response.into_inner())
+                let status = release_0_6::status_in(response);
+                self.cluster().node().note_link(status.pace.unwrap_or_default().into());
+                self.note_other_disk(node, &status.disk_use);
+                Ok(status)
             }
             Ok(Err(status)) if is_of_other_cluster(&status) => Err(format!(
                 "another frontend runs at its address, and answers: {}",

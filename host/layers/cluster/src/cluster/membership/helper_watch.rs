@@ -13,21 +13,18 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
-use tonic::metadata::{MetadataMap, MetadataValue};
 
 use crate::cluster::Cluster;
 use crate::cluster::health::status::STATUS_TIMEOUT;
 use crate::cluster::membership::standing::{Expulsion, generation_of, is_of_other_cluster};
 use crate::cluster::membership::start_check::question;
 use crate::proto::cluster::StatusResponse;
+use crate::proto::release_0_6;
 use crate::types::{Address, Frontend, Generation, NodeId};
 
 /// Pause between two rounds of questions. A finding counts if two rounds in a row have it: a copy
 /// that is starting answers for a moment, before it finds this frontend and ends by itself.
 const ASK_INTERVAL: Duration = Duration::from_secs(2);
-/// The metadata key with the address of the leader, in the answer to a frontend that asks about
-/// itself. It is missing without contact to a leader, and in releases before 0.6.0.
-const LEADER_KEY: &str = "quorate-leader-bin";
 
 /// The meaning of the answer from an address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -178,11 +175,7 @@ async fn ask(cluster: &Cluster, address: &str) -> Finding {
     let request = question(cluster, NodeId(0), cluster.identity().node);
     let limit = cluster.node().patience(ASK_INTERVAL.max(cluster.at_distance(STATUS_TIMEOUT)));
     match timeout(limit, client.status(request)).await {
-        Ok(Ok(response)) => {
-            let leader = response.metadata().get_bin(LEADER_KEY).and_then(|it| it.to_bytes().ok());
-            let leader = leader.and_then(|bytes| String::from_utf8_lossy(&bytes).parse().ok());
-            judge(cluster, address, response.get_ref(), leader)
-        }
+        Ok(Ok(response)) => judge(cluster, address, &release_0_6::status_in(response)),
         Ok(Err(status)) if is_of_other_cluster(&status) => {
             generation_of(&status).map_or(Finding::OtherCluster, Finding::Generation)
         }
@@ -190,14 +183,8 @@ async fn ask(cluster: &Cluster, address: &str) -> Finding {
     }
 }
 
-/// Judges the answer of a frontend that has the cluster and the generation of this one. `leader` is
-/// the leader with which that frontend has contact.
-fn judge(
-    cluster: &Cluster,
-    address: &str,
-    answer: &StatusResponse,
-    leader: Option<Address>,
-) -> Finding {
+/// Judges the answer of a frontend that has the cluster and the generation of this one.
+fn judge(cluster: &Cluster, address: &str, answer: &StatusResponse) -> Finding {
     let (node, start_number) = (NodeId(answer.node), answer.sender_start);
     if start_number == cluster.start_number() {
         return Finding::Member;
@@ -218,7 +205,7 @@ fn judge(
     // Restores of different LSNs have different ids, and a copy may have got further frontends.
     // They show by their leader. A frontend that was dropped from this cluster has none.
     let leads = cluster.node().watch().borrow().is_leader && cluster.hears_leader();
-    match leader {
+    match answer.leader_address.parse::<Address>().ok() {
         Some(leader) if leads && !leader.is_of(&own) && !leader.is_of(cluster.frontend()) => {
             Finding::Copy { node, start_number }
         }
@@ -226,12 +213,11 @@ fn judge(
     }
 }
 
-/// Names the leader in an answer, if this frontend has contact with one.
-pub(in crate::cluster) fn attach_leader(cluster: &Cluster, metadata: &mut MetadataMap) {
-    if cluster.hears_leader()
-        && let Some(leader) = cluster.node().status().leader
-        && let Some(leader) = cluster.machine().view().frontend(leader)
-    {
-        metadata.insert_bin(LEADER_KEY, MetadataValue::from_bytes(leader.address().as_bytes()));
+/// Returns the address of the leader, if this frontend has contact with one.
+pub(in crate::cluster) fn leader_address(cluster: &Cluster) -> Option<String> {
+    if !cluster.hears_leader() {
+        return None;
     }
+    let leader = cluster.node().status().leader?;
+    cluster.machine().view().frontend(leader).map(Frontend::address)
 }

@@ -38,7 +38,7 @@ use crate::cluster::membership::dispute::note_call;
 use crate::cluster::membership::votes::Leaver;
 use crate::config::Config;
 use crate::incoming::Caller;
-use crate::raft::{PeerService, ROUTE_KEY, RouteCheck};
+use crate::raft::{ROUTE_KEY, RouteCheck};
 use crate::security::PeerCertificate;
 use crate::types::{Address, NodeId};
 
@@ -112,15 +112,7 @@ impl PeerAccess {
         Self { shared: Arc::new(Shared { cluster, route, known, unknown_called }) }
     }
 
-    /// Wraps the Raft service so that only frontends can call it.
-    pub fn guard_consensus(
-        &self,
-        service: PeerService,
-    ) -> InterceptedService<PeerService, impl Interceptor + Clone + use<>> {
-        self.guard(service)
-    }
-
-    /// Works as [`guard_consensus`](Self::guard_consensus), for any service of `peer.proto`.
+    /// Wraps a service of `peer.proto` so that only frontends can call it.
     pub fn guard<S>(&self, service: S) -> InterceptedService<S, impl Interceptor + Clone + use<S>> {
         let access = self.clone();
         InterceptedService::new(service, move |request: Request<()>| {

@@ -115,16 +115,6 @@ impl Cluster {
     pub async fn admit(
         &self,
         module: &Active,
-        bytes: usize,
-        deadline: Instant,
-    ) -> Result<Admitted, Failure> {
-        self.admit_calls(module, CommandSize { bytes: bytes as u64, calls: 1 }, deadline).await
-    }
-
-    /// Works as [`admit`](Self::admit), also for a batch.
-    pub async fn admit_calls(
-        &self,
-        module: &Active,
         size: CommandSize,
         deadline: Instant,
     ) -> Result<Admitted, Failure> {

@@ -1,10 +1,10 @@
 //! Hides from openraft a peer's vote for this frontend in a term that this frontend has not begun.
 //!
-//! A voter with a slow disk stores its vote when it gets the pre-vote (`service.rs`). The candidate
-//! may meanwhile win the term before, and then finds the later vote in a refusal. openraft takes a
-//! vote for its own node for a running election: it stops leading, but keeps the state of a leader,
-//! and so never stands again. A vote for any other node makes it an ordinary follower. The term
-//! stays the same, and nobody counts a vote that this frontend has not sent.
+//! Up to release 0.6.0, a voter with a slow disk could store its vote when it got the pre-vote, and
+//! its log may still have that vote. The candidate finds it in a refusal. openraft takes a vote for
+//! its own node for a running election: it stops leading, but keeps the state of a leader, and so
+//! never stands again. A vote for any other node makes it an ordinary follower. The term stays the
+//! same, and nobody counts a vote that this frontend has not sent.
 
 use openraft::raft::{AppendError, AppendResult};
 

@@ -2,8 +2,8 @@
 //!
 //! openraft first assumes that a voter has the leader's whole log. If the voter refuses, openraft
 //! searches by bisection, with up to twenty round trips for a million entries, unless the refusal
-//! has a hint. The released messages have no field for one, but the granted vote has named the
-//! voter's last entry. A hint only chooses the next request, so an outdated one does no harm.
+//! has a hint. The granted vote has named the voter's last entry, which is such a hint. A hint only
+//! chooses the next request, so an outdated one does no harm.
 
 use openraft::raft::{AppendError, AppendResult, ConflictHint, VoteResponse};
 use parking_lot::Mutex;

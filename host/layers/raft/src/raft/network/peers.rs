@@ -16,7 +16,8 @@ use super::transport::{Dial, GrpcChannel};
 use crate::proto::peer::peer_client::PeerClient;
 use crate::proto::peer::probes_client::ProbesClient;
 use crate::proto::peer::votes_client::VotesClient;
-use crate::raft::receipts::{Flow, RECEIPTS_KEY};
+use crate::proto::release_0_6;
+use crate::raft::receipts::Flow;
 use crate::raft::round_trips::RoundTrips;
 use crate::raft::route::{ROUTE_KEY, RouteCheck};
 use crate::types::NodeId;
@@ -110,9 +111,7 @@ impl Remote {
 
     /// Creates a call whose replies have [receipts](crate::raft::receipts) among them.
     pub fn upload<T>(&self, messages: T) -> Request<T> {
-        let mut request = self.request(messages);
-        request.metadata_mut().insert(RECEIPTS_KEY, AsciiMetadataValue::from_static("1"));
-        request
+        release_0_6::upload_out(self.request(messages))
     }
 }
 

@@ -100,8 +100,8 @@ impl Node {
         self.service.lease.paces.own()
     }
 
-    /// Returns, on a leader, the other voters that answer. Those of 0.4.0 report no disk.
-    pub fn other_disks(&self) -> BTreeMap<NodeId, Option<DiskSpeed>> {
+    /// Returns, on a leader, the other voters that answer, each with its disk.
+    pub fn other_disks(&self) -> BTreeMap<NodeId, DiskSpeed> {
         self.service.lease.paces.disks()
     }
 

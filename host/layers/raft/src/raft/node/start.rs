@@ -31,7 +31,7 @@ use crate::raft::proposer::{Batcher, Proposer, Queue};
 use crate::raft::read_index::{Quorum, Reads};
 use crate::raft::round_trips::RoundTrips;
 use crate::raft::route::RouteCheck;
-use crate::raft::service::{LeaderContact, Service};
+use crate::raft::service::Service;
 use crate::raft::snapshot::{Receiver, Transfer};
 use crate::raft::state_machine::{ApplyStatus, StateMachine};
 use crate::raft::turns::Turns;
@@ -42,7 +42,8 @@ impl Node {
     /// Starts with the existing log and state. Does not wait until committed entries are applied,
     /// because this frontend may be unable to apply them. A frontend without a membership waits
     /// until [`initialize`](Self::initialize) founds a cluster or a leader adds this frontend. The
-    /// frontend neither votes nor leads until [`admit`](Self::admit).
+    /// frontend neither votes nor leads until [`admit`](Self::admit). As the leader, it logs no
+    /// commands until `clock` is set.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -51,16 +52,6 @@ impl Node {
         log: Log,
         apply: Box<dyn Apply>,
         snapshots: Arc<dyn Snapshots>,
-    ) -> Result<Self, StartError> {
-        Self::start_with(options, log, (apply, snapshots), Arc::new(AgreedClock::unkept())).await
-    }
-
-    /// Works as [`start`](Self::start). As the leader, this frontend logs no commands until `clock`
-    /// is set.
-    pub async fn start_with(
-        options: NodeOptions,
-        log: Log,
-        (apply, snapshots): (Box<dyn Apply>, Arc<dyn Snapshots>),
         clock: Arc<AgreedClock>,
     ) -> Result<Self, StartError> {
         let NodeOptions { id, cluster, generation, timing, stamp, dial, .. } = options;
@@ -112,7 +103,6 @@ impl Node {
             votes_from: Instant::now() + lease.timing().lease(),
             lease,
             heard: distance.heard.clone(),
-            called: LeaderContact::default(),
             majority,
             fence: fence.clone(),
             quorum,

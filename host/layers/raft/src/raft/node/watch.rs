@@ -138,7 +138,7 @@ impl Watch {
         if now.stalled.is_some()
             && now.is_leader
             && !self.lease.is_handed_over(now.term)
-            && let Some(to) = successor_among(&self.raft, is_able)
+            && let Some(to) = successor(&self.raft, is_able)
         {
             crate::logging::warn!(%to, "transferring leadership: this frontend cannot apply entries");
             self.raft.trigger().transfer_leader(to).await.ok();
@@ -146,15 +146,10 @@ impl Watch {
     }
 }
 
-/// Returns the voter that has most of this leader's log. `None` if there is no other voter or this
-/// frontend does not lead. Of voters with equal logs, returns the one with the next higher id, and
-/// after the highest id the one with the lowest.
-pub(super) fn successor(raft: &Raft) -> Option<NodeId> {
-    successor_among(raft, |_| true)
-}
-
-/// Works as [`successor`], for the voters that `is_able` accepts.
-fn successor_among(raft: &Raft, is_able: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+/// Returns the voter that has most of this leader's log, of those that `is_able` accepts. `None` if
+/// there is no such voter or this frontend does not lead. Of voters with equal logs, returns the
+/// one with the next higher id, and after the highest id the one with the lowest.
+pub(super) fn successor(raft: &Raft, is_able: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     let metrics = raft.metrics().borrow_watched().clone();
     let voters = metrics.membership_config.voter_ids();
     let matched = metrics.replication?;

@@ -7,7 +7,7 @@ use futures_util::stream::FuturesUnordered;
 use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Answer, Cause, INTERVAL, Probes, Service, describe};
+use super::{Cause, INTERVAL, Probes, Service, describe};
 use crate::raft::leadership::Leader;
 
 /// Time without service after which the log of the program warns. An election is over by then.
@@ -53,10 +53,7 @@ impl Probes {
         let answer = self.probe(leader.id, line, padding_bytes).await?;
         self.lease.round_trips.keep_only(leader.id);
         self.unanswered.answered(padding_bytes);
-        let Answer { reply: Some(reply), .. } = &answer else {
-            self.clock.set(self.clock.machine_us());
-            return Ok(Service::Proven);
-        };
+        let reply = &answer.reply;
         if !reply.leads {
             return Err(Cause::Unreachable("it does not lead any more".to_owned()));
         }

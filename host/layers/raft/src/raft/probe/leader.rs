@@ -39,7 +39,7 @@ struct Opinion {
     /// True if this leader has not served the voter for long.
     complains: bool,
     /// The number of other voters that ask it for pre-votes.
-    petitioners: usize,
+    petitioners: u64,
 }
 
 type Answers = BTreeMap<NodeId, Opinion>;
@@ -59,7 +59,7 @@ impl Probes {
                 Some((voter, answer)) = under_way.next() => {
                     self.note_applied(voter, Option::as_ref(&answer));
                     if let Some(answer) = answer {
-                        let (at, petitioners) = (Instant::now(), answer.petitioners);
+                        let (at, petitioners) = (Instant::now(), answer.reply.petitioners);
                         let complains = self.complains(voter, term, answer);
                         answers.insert(voter, Opinion { at, complains, petitioners });
                     }
@@ -87,8 +87,8 @@ impl Probes {
 
     fn note_applied(&self, voter: NodeId, answer: Option<&Answer>) {
         let voter_lsns = &mut self.findings.lock().voter_lsns;
-        match answer.and_then(|answer| answer.reply.as_ref()) {
-            Some(reply) => voter_lsns.insert(voter, reply.applied_lsn),
+        match answer {
+            Some(answer) => voter_lsns.insert(voter, answer.reply.applied_lsn),
             None => voter_lsns.remove(&voter),
         };
     }
@@ -120,13 +120,12 @@ impl Probes {
 
     /// Takes in the answer of a voter. Returns whether this leader has not served it for long.
     fn complains(&self, voter: NodeId, term: u64, answer: Answer) -> bool {
-        self.clock.note(voter, answer.at(), answer.reply.as_ref().map(|reply| reply.clock_us));
+        self.clock.note(voter, answer.at(), answer.reply.clock_us);
         let trips = &self.lease.round_trips;
         let patience = INTERVAL
             + PATIENCE_LEASES * self.lease.timing().lease()
             + PATIENCE_ROUND_TRIPS * trips.longest().max(answer.took);
-        let unserved = answer.reply.filter(|reply| reply.term == term).map(|it| it.unserved_ms);
-        unserved.is_some_and(|ms| Duration::from_millis(ms) >= patience)
+        answer.reply.term == term && Duration::from_millis(answer.reply.unserved_ms) >= patience
     }
 
     /// Checks that the entries of this leader commit. `waiting` has the time since which one waits,
@@ -187,9 +186,9 @@ impl Probes {
             complaining.iter().max_by_key(matched)
         } else {
             // The voters that this leader does not reach may call one that it serves.
-            let voter_count = metrics.membership_config.voter_ids().count();
+            let voter_count = metrics.membership_config.voter_ids().count() as u64;
             let is_better = |(voter, opinion): &(&NodeId, &Opinion)| {
-                2 * (served.len() + opinion.petitioners.min(voter_count)) > voter_count
+                2 * (served.len() as u64 + opinion.petitioners.min(voter_count)) > voter_count
                     && !self.lease.successors.has_failed(**voter)
             };
             let best = voters(false).filter(is_better).max_by_key(|(_, it)| it.petitioners);

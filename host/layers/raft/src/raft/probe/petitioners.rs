@@ -8,11 +8,9 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tonic::metadata::MetadataMap;
 
 use crate::types::NodeId;
 
-const PETITIONERS_KEY: &str = "quorate-petitioners";
 /// The time for which a request counts. A voter without a leader asks again sooner.
 const MEMORY: Duration = Duration::from_secs(5);
 
@@ -32,17 +30,7 @@ impl Petitioners {
         self.0.lock().clear();
     }
 
-    /// Adds their number to an answer, unless it is 0.
-    pub fn attach(&self, metadata: &mut MetadataMap) {
-        let count = self.0.lock().values().filter(|at| at.elapsed() < MEMORY).count();
-        if count > 0 {
-            metadata.insert(PETITIONERS_KEY, count.into());
-        }
-    }
-
-    /// Reads the number in an answer. Releases before 0.6.0 send none.
-    pub fn read(metadata: &MetadataMap) -> usize {
-        let text = metadata.get(PETITIONERS_KEY).and_then(|value| value.to_str().ok());
-        text.and_then(|text| text.parse().ok()).unwrap_or(0)
+    pub fn count(&self) -> usize {
+        self.0.lock().values().filter(|at| at.elapsed() < MEMORY).count()
     }
 }

@@ -13,7 +13,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::{Instant, sleep, timeout};
-use tonic::{Code, Response, Status};
+use tonic::{Response, Status};
 
 use super::{is_majority, read_state};
 use crate::faults::{Repair, lacks};
@@ -207,14 +207,13 @@ impl Quorum {
             Ok(AttestReply { vote: vote @ Some(_), .. }) => {
                 wire::vote_in(vote, TermLimit::of(&own)).ok()
             }
-            Err(status) if status.code() != Code::Unimplemented => None,
-            _ => self.beat(node, own).await.map(|()| own),
+            Ok(_) => self.beat(node, own).await.map(|()| own),
+            Err(_) => None,
         }
     }
 
-    /// Sends a heartbeat to a voter that has just started, or that runs an earlier release. The
-    /// voter accepts it only if it has no later vote, and still has the entries that it has
-    /// acknowledged.
+    /// Sends a heartbeat to a voter that has just started. The voter accepts it only if it has no
+    /// later vote, and still has the entries that it has acknowledged.
     async fn beat(&self, node: NodeId, vote: Vote) -> Option<()> {
         let remote = self.remote(node).ok().filter(|_| !self.lease.is_silent())?;
         let matched = {

@@ -59,12 +59,7 @@ pub(in crate::raft) struct Receiver {
 }
 
 /// The messages of a sender.
-pub(in crate::raft) struct Parts {
-    pub messages: BoxStream<'static, Result<SnapshotPart, Status>>,
-    /// True if the sender wants a confirmation of each chunk.
-    pub are_confirmed: bool,
-}
-
+type Parts = BoxStream<'static, Result<SnapshotPart, Status>>;
 type Replies = ReceiverStream<Result<SnapshotReply, Status>>;
 
 impl Receiver {
@@ -181,10 +176,8 @@ impl Receiver {
             if known > vote {
                 return Ok(known);
             }
-            if parts.are_confirmed {
-                let reply = Some(Reply::Held(SnapshotHeld::default()));
-                replies.send(Ok(SnapshotReply { reply })).await.map_err(gone)?;
-            }
+            let confirmation = Some(Reply::Held(SnapshotHeld::default()));
+            replies.send(Ok(SnapshotReply { reply: confirmation })).await.map_err(gone)?;
             let length = bytes.len() as u64;
             self.bytes.fetch_add(length, Ordering::Relaxed);
             incoming = self.write(incoming, file, offset, bytes).await?;
@@ -318,7 +311,7 @@ impl Drop for Done<'_> {
 
 /// Returns the next part, or `None` at the end of the stream.
 async fn next(parts: &mut Parts) -> Result<Option<Part>, Status> {
-    match timeout(IDLE_TIMEOUT, parts.messages.try_next()).await {
+    match timeout(IDLE_TIMEOUT, parts.try_next()).await {
         Ok(Ok(None)) => Ok(None),
         Ok(Ok(Some(SnapshotPart { part: Some(part) }))) => Ok(Some(part)),
         Ok(Ok(Some(_))) => Err(Status::invalid_argument("a part of a transfer is empty")),

@@ -20,7 +20,6 @@ use crate::proto::peer::snapshot_part::Part;
 use crate::proto::peer::snapshot_reply::Reply;
 use crate::proto::peer::{SnapshotChunk, SnapshotHeader, SnapshotPart, SnapshotReply};
 use crate::raft::network::{self, Remote};
-use crate::raft::receipts::RECEIPTS_KEY;
 use crate::raft::terms::TermLimit;
 use crate::raft::wire;
 use crate::storage::Log;
@@ -126,8 +125,8 @@ pub(in crate::raft) async fn send(
         let reason = format!("{TRANSFERS_MAX} snapshots are being sent already");
         return Err(Error::Unreachable(Unreachable::from_string(reason)));
     };
-    let sending =
-        Sending { remote, transfer, snapshot, window: Mutex::default(), confirmed: Notify::new() };
+    let window = Mutex::new(Window::new());
+    let sending = Sending { remote, transfer, snapshot, window, confirmed: Notify::new() };
     tokio::select! {
         closed = cancel => Err(Error::Closed(closed)),
         sent = sending.run(vote) => sent,
@@ -139,8 +138,7 @@ struct Sending<'a> {
     remote: &'a Remote,
     transfer: &'a Transfer,
     snapshot: Handle,
-    /// `None` if the receiver confirms no chunks, as in release 0.4.0.
-    window: Mutex<Option<Window>>,
+    window: Mutex<Window>,
     confirmed: Notify,
 }
 
@@ -155,7 +153,6 @@ impl Sending<'_> {
         let call = client.install_snapshot(self.remote.upload(ReceiverStream::new(queue)));
         let opened = timeout(IDLE_TIMEOUT, call).await.map_err(|_elapsed| stuck())?;
         let opened = opened.map_err(|status| self.interrupted(&status))?;
-        *self.window.lock() = opened.metadata().contains_key(RECEIPTS_KEY).then(Window::new);
         let mut replies = opened.into_inner();
         let progress = Notify::new();
         let held = match self.next(&mut replies, &progress).await? {
@@ -173,7 +170,7 @@ impl Sending<'_> {
             loop {
                 match self.next(&mut replies, &progress).await? {
                     Reply::Vote(voted) => return Ok::<_, Error>(voted),
-                    Reply::Held(_) => self.window.lock().iter_mut().for_each(Window::confirm),
+                    Reply::Held(_) => self.window.lock().confirm(),
                 }
                 self.confirmed.notify_one();
             }
@@ -233,7 +230,7 @@ impl Sending<'_> {
         let burst = usize::try_from(self.transfer.rate() / BURSTS_PER_SECOND).unwrap_or(usize::MAX);
         let wanted = read.len().min(burst);
         loop {
-            let taken = self.window.lock().as_mut().map_or(Some(wanted), |it| it.take(wanted));
+            let taken = self.window.lock().take(wanted);
             match taken {
                 Some(bytes) => return read.split_to(bytes),
                 None => self.confirmed.notified().await,

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full};
 use parking_lot::Mutex;
 use tonic::body::Body;
 use tonic::codegen::http;
@@ -15,7 +17,7 @@ use crate::types::NodeId;
 pub(super) struct Calls {
     counts: Arc<Mutex<BTreeMap<String, usize>>>,
     barred: Arc<Mutex<Option<NodeId>>>,
-    unknown: Arc<Mutex<Option<&'static str>>>,
+    blanked: Arc<Mutex<Option<&'static str>>>,
 }
 
 impl Calls {
@@ -24,9 +26,9 @@ impl Calls {
         self.counts.lock().get(name).copied().unwrap_or_default()
     }
 
-    /// Lets all frontends answer a call as a release does that lacks the call.
-    pub fn withdraw(&self, name: &'static str) {
-        *self.unknown.lock() = Some(name);
+    /// Lets all frontends answer a call with a message in which no field is set.
+    pub fn blank(&self, name: &'static str) {
+        *self.blanked.lock() = Some(name);
     }
 
     /// Lets each further call to a frontend fail before anything is sent. A closed relay would
@@ -48,6 +50,14 @@ struct Connection {
     inner: Arc<dyn Transport>,
 }
 
+fn blank_answer() -> http::Response<Body> {
+    // A message begins with a flag and its length, and the trailers have the status.
+    let message = Full::new(Bytes::from_static(&[0; 5]));
+    let mut trailers = http::HeaderMap::new();
+    trailers.insert("grpc-status", 0.into());
+    http::Response::new(Body::new(message.with_trailers(std::future::ready(Some(Ok(trailers))))))
+}
+
 impl Transport for Connection {
     fn call(&self, request: http::Request<Body>) -> Called {
         let name = request.uri().path().rsplit('/').next().unwrap_or_default();
@@ -55,8 +65,8 @@ impl Transport for Connection {
         if *self.calls.barred.lock() == Some(self.node) {
             return Box::pin(std::future::ready(Err("the call is barred".into())));
         }
-        if *self.calls.unknown.lock() == Some(name) {
-            return Box::pin(std::future::ready(Ok(tonic::Status::unimplemented("").into_http())));
+        if *self.calls.blanked.lock() == Some(name) {
+            return Box::pin(std::future::ready(Ok(blank_answer())));
         }
         self.inner.call(request)
     }

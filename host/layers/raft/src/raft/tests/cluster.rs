@@ -186,7 +186,8 @@ async fn run(
     let listener = TcpListener::bind(port.address()).await.unwrap();
     let log = Log::open(disk.clone(), LogOptions::default()).unwrap();
     let (apply, snapshots) = (Box::new(ledger.clone()), ledger.snapshots());
-    let node = Node::start(options.clone(), log.clone(), apply, snapshots).await.unwrap();
+    let clock = Arc::new(crate::raft::AgreedClock::unkept());
+    let node = Node::start(options.clone(), log.clone(), apply, snapshots, clock).await.unwrap();
     node.admit();
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
     let serving = server()

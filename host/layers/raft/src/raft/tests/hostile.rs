@@ -156,8 +156,12 @@ async fn nobody_founds_or_recovers_a_cluster_through_its_leader() {
             caller: Caller::HOST,
             action: Action::Host(command),
         };
-        let group =
-            ForwardRequest { group: 1, commands: vec![command.pack().into()], first_attempt: true };
+        let group = ForwardRequest {
+            group: 1,
+            commands: vec![command.pack().into()],
+            first_attempt: true,
+            insists: false,
+        };
         let request = impostor.request(stream::iter([group]));
         let status = match impostor.client.forward(request).await {
             Ok(replies) => replies.into_inner().message().await.unwrap_err(),
@@ -188,7 +192,7 @@ async fn a_command_of_a_newer_release_fails_alone() {
     ];
     let groups = (1..).zip(groups).map(|(group, (commands, first_attempt))| {
         let commands = commands.into_iter().map(Bytes::from).collect();
-        ForwardRequest { group, commands, first_attempt }
+        ForwardRequest { group, commands, first_attempt, insists: false }
     });
     let request = impostor.request(stream::iter(groups.collect::<Vec<_>>()));
     let mut replies = impostor.client.forward(request).await.unwrap().into_inner();

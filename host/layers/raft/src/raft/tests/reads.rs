@@ -8,9 +8,9 @@ use super::cluster::{Cluster, soon};
 use crate::raft::{Profile, ReadError};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn voters_of_an_earlier_release_confirm_reads_by_heartbeats() {
+async fn voters_that_attest_no_vote_confirm_reads_by_heartbeats() {
     let cluster = Cluster::start(5, Profile::Wan).await;
-    cluster.members.iter().for_each(|member| member.calls.withdraw("Attest"));
+    cluster.members.iter().for_each(|member| member.calls.blank("Attest"));
     let leader = &cluster.members[cluster.leader()];
     for reader in &cluster.members {
         let written = leader.write("write").await;

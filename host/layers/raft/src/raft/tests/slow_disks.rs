@@ -46,8 +46,7 @@ async fn a_killed_leader_is_replaced_in_time_if_all_disks_are_slow() {
     replace_leader(start(&[0, 1, 2]).await).await;
 }
 
-/// A candidate with a fast disk and a voter with a slow one remain. The candidate waits 100 ms for
-/// a vote, and the voter needs 200 ms.
+/// A candidate with a fast disk and a voter with a slow one remain.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_leader_is_replaced_in_time_if_one_disk_is_slow() {
     replace_leader(start(&[2]).await).await;
@@ -94,8 +93,7 @@ async fn a_voter_with_a_slow_disk_elects_the_candidate_with_the_longer_log() {
     cluster.shutdown().await;
 }
 
-/// A slow voter votes at a pre-vote, which a candidate sends while its last election is still open.
-/// Only that candidate can be elected, because the voter lacks an entry.
+/// Only that leader can be elected, because the voter lacks an entry.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_stands_again_if_a_voter_has_voted_for_it_in_a_later_term() {
     let mut cluster = Cluster::start(3, Profile::Wan).await;

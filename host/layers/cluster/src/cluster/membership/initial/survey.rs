@@ -36,8 +36,8 @@ pub(super) async fn ask(
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(match problem_of(&status) {
             Some(problem) => format!("TLS failed: {problem}"),
-            None if status.message().is_empty() => {
-                "its release does not know initial_members".to_owned()
+            None if status.code() == tonic::Code::Unimplemented => {
+                "it answers, but not as the edit_log_port of a frontend".to_owned()
             }
             None => status.message().to_owned(),
         }),
