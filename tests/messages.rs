@@ -6,13 +6,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The files that may read Quorate's own messages. They cannot import each other.
-const OWN: [&str; 4] = [
-    "host/console/web/core/wording.js",
-    "host/lake/src/statements/wording.rs",
-    "host/layers/base/src/types/wording.rs",
-    "host/refusal/src/wording.rs",
-];
+/// The file that may read Quorate's own messages.
+const OWN: &str = "host/layers/base/src/types/wording.rs";
 /// Other files that may search in a text, with the number of searches and the reason.
 const EXCEPTIONS: &[(&str, usize, &str)] = &[
     ("client/address.rs", 1, "tonic has no code for a port that speaks another protocol"),
@@ -33,8 +28,6 @@ const CLIENTS: [&str; 3] = ["host/cli/src", "host/lake/src", "python/quorate"];
 const CUTTERS: &[(&str, usize, &str)] = &[
     ("cli/src/client.rs", 1, "appends a hint, and reads nothing"),
     ("cli/src/recover.rs", 1, "splits a constant"),
-    ("cli/src/release_0_5.rs", 7, "earlier frontends have these facts only in texts"),
-    ("lake/src/rows.rs", 1, "early catalogs tell only in words that they lack a table"),
     ("module/sources.rs", 1, "reads Cargo's list of sources, which is a rule of make"),
 ];
 /// Punctuation that joins the parts of a text for people.
@@ -131,14 +124,14 @@ fn the_product_asks_an_error_and_not_its_text() {
     let (root, mut findings) = (xtask::workspace(), Vec::new());
     let folders = ["guest-sdk", "host", "modules", "python", "sql"];
     let all: Vec<_> = folders.iter().flat_map(|folder| product(&root.join(folder))).collect();
-    for name in EXCEPTIONS.iter().map(|(name, ..)| name).chain(&OWN) {
+    for name in EXCEPTIONS.iter().map(|(name, ..)| name).chain([&OWN]) {
         assert!(all.iter().any(|path| path.ends_with(name)), "{name} matches no file");
     }
     for path in all {
         let lines = searches(&code_of(&path));
         let exception = EXCEPTIONS.iter().find(|(name, ..)| path.ends_with(name));
         let allowed = exception.map_or(0, |(_, count, _)| *count);
-        if lines.len() != allowed && !OWN.iter().any(|name| path.ends_with(name)) {
+        if lines.len() != allowed && !path.ends_with(OWN) {
             findings.push(format!("{}: lines {lines:?}, {allowed} expected", path.display()));
         }
     }
@@ -171,7 +164,7 @@ fn cuts_in_prose_are_found_and_those_in_names_are_not() {
         (r#"names.split_terminator(", ")"#, &[1]),
         (r#"text.replace("give the new file another version", own)"#, &[1]),
         ("let advised = |error|\n    retold(&error, reworded);", &[2]),
-        ("wording::has_migration_stopped(&progress)", &[1]),
+        ("wording::cannot_migrate(&refusal)", &[1]),
         (r#"if "no leader" in str(error):"#, &[1]),
         (r#"module.split_once('@').map(|(name, _)| name.replace("-", "_"))"#, &[]),
     ] {

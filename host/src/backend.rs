@@ -43,7 +43,7 @@ use tokio::task::JoinError;
 use crate::access::Providers;
 use crate::cluster::aborts::Aborts;
 use crate::cluster::copies::Copies;
-use crate::cluster::{Cluster, Health, Operations};
+use crate::cluster::{Cluster, Health, Operations, upgrade};
 use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
@@ -262,6 +262,7 @@ impl Backend for Services {
             digest: active.digest,
             is_beside: active.is_beside,
             refusal: permission::check_module(&view, caller, active).err(),
+            too_old: upgrade::release_of(&view, active.digest).and_then(upgrade::catalog_too_old),
         });
         seen.collect()
     }

@@ -375,6 +375,18 @@ fn the_data_directory_of_release_0_2_0_replays_to_its_digests_and_gives_its_answ
     release.assert_answers(&["read", "data", "write"]);
 }
 
+/// Checks that a cleanup fails with a reason, and that the console and Python get the same one.
+fn assert_clients_refuse_the_catalog(release: &Release, reason: &str) {
+    for command in [&["lake", "clean", "lake"][..], &["lake", "clean", "lake", "--delete"]] {
+        release.quorate(command).expect(1, &[reason, "run `quorate upgrade`"]);
+    }
+
+    let url = format!("http://127.0.0.1:{}/api/v1/console/modules", release.frontend.http_port());
+    let login = format!("root:{}", password("root"));
+    let mut curl = Command::new("curl");
+    Ended::of(curl.args(["-fsS", "--noproxy", "*", "-u", &login, &url])).expect(0, &[reason]);
+}
+
 #[test]
 fn an_upgrade_of_release_0_2_0_brings_moments_and_the_answers_stay() {
     let mut release = Release::with_archive(&FIRST, "0.2.0/upgraded.tar.xz");
@@ -382,6 +394,7 @@ fn an_upgrade_of_release_0_2_0_brings_moments_and_the_answers_stay() {
     assert_eq!((release.level(), release.active("ShippedWith")), ("2".into(), "0.2.0".into()));
     assert_eq!(release.waiting(), [true; 2]);
     release.quorate(&["module", "install", modules::CATALOG_1]).expect(1, &[]);
+    assert_clients_refuse_the_catalog(&release, "the catalog of release 0.2.0 is active");
 
     release.quorate(&["upgrade"]).expect(0, &[]);
     assert_eq!(release.level(), Level::NEWEST.to_string());

@@ -101,6 +101,21 @@ async fn a_stranger_is_told_how_to_join_and_learns_nothing_of_the_cluster() {
 }
 
 #[tokio::test]
+async fn a_frontend_that_is_too_old_cannot_join_and_its_row_says_why() {
+    let dir = crate::folder();
+    let frontend = alone(dir.path());
+    frontend.mariadb().ok("ALTER SYSTEM ADD OBSERVER '127.0.0.1:2'");
+    let mut cluster = ClusterClient::new(channel(&frontend));
+
+    let request = JoinRequest { version: "0.5.0".to_owned(), ..join("127.0.0.1", 2) };
+    let refusal = cluster.join(request).await.expect_err("refused");
+    assert_eq!(refusal.code(), Code::FailedPrecondition);
+    assert!(refusal.message().contains("is older than release"), "{refusal}");
+    let shown = frontend.mariadb().ok("SHOW FRONTENDS").text;
+    assert!(shown.contains("is older than release"), "{shown}");
+}
+
+#[tokio::test]
 async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
     /// The id that the stranger claims to have.
     const SENDER: u64 = 2;

@@ -345,6 +345,12 @@ pub async fn port(
     port.map(|port| port.parse().context("the frontend sent no port")).transpose()
 }
 
+/// Returns the error for an answer that lacks a code which all frontends since the oldest release
+/// send.
+pub fn too_old() -> anyhow::Error {
+    anyhow!(quorate::cluster::upgrade::frontend_too_old("the frontend"))
+}
+
 /// Adds a line of advice in the terms of the command line to an error, which keeps its code. The
 /// advice of a frontend names SQL.
 pub fn with_hint(error: &anyhow::Error, hint: &str) -> anyhow::Error {

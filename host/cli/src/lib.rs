@@ -29,7 +29,6 @@ mod manual;
 mod module;
 mod prompt;
 mod recover;
-mod release_0_5;
 mod repair;
 mod replay;
 mod restart;

@@ -10,7 +10,6 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 
-pub use self::judge::Doubt;
 use self::judge::State;
 use crate::client::Endpoints;
 use crate::{Exit, exit, table};

@@ -189,7 +189,7 @@ async fn replace(
     table::print_error(&format!("checking {to} on a copy of the state"));
     // No log is replayed: a newer catalog may refuse on purpose what an older one has accepted.
     let timeout = Duration::from_secs(arguments.check_timeout);
-    check::check(client, to, Some(0), timeout, &BREAKS).await?;
+    check::check(client, (to, false), Some(0), timeout, &BREAKS).await?;
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     table::print(&format!("{to} is active at LSN {lsn}"))?;
     lasting::of_plan(&plan).inspect(|note| lasting::tell(note));

@@ -6,7 +6,6 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import * as counts from "../web/core/call-counts.js";
-import { codesInPlan, isRefusal, verdictIn } from "../web/core/wording.js";
 import { problems } from "../web/pages/cluster/problems.js";
 import { firstText, indented, jsonOf, typeName, typesIn } from "../web/pages/module/values.js";
 import { isLakeFile, LAKE_FILES } from "./lake-files.js";
@@ -135,12 +134,4 @@ test("the cures for backups speak of warehouses only while the catalog is active
     problems({ ...seen, warnings: [], metrics: new Map(), hasCatalog })[0].cure;
   assert.match(cure(true), /take over its warehouses/);
   assert.equal(cure(false), "If it is the real one, set backup_location with a statement.");
-});
-
-test("the answers of earlier releases, which lack the codes, are still understood", () => {
-  const plan = { From: "kv@1.0.0, schema 1", Verdict: "it would be activated" };
-  assert.deepEqual(codesInPlan(plan), { VerdictCode: "ACTIVATES", FromModule: "kv@1.0.0" });
-  assert.equal(codesInPlan({ Verdict: "it would be refused: no" }).VerdictCode, "REFUSED");
-  assert.deepEqual(["activated", "it is retired"].map(isRefusal), [false, true]);
-  assert.deepEqual(verdictIn("refused: a: b"), { kind: "refused", reason: "a: b" });
 });

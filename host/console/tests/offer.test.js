@@ -75,6 +75,16 @@ test("the pages of the lake come and go with the catalog", async () => {
   await showsMenu(["Modules", "seats", ...HOST_PAGES]);
   await tab.page.unrouteAll({ behavior: "wait" });
 
+  // This is the answer after a skipped release, until `quorate upgrade`.
+  await tab.page.route("**/console/modules", async (route) => {
+    const json = { ...(await (await route.fetch()).json()), catalog_too_old: "it is too old" };
+    await route.fulfill({ json });
+  });
+  await tab.page.reload();
+  await tab.sees("The pages for the Iceberg catalog are missing: it is too old.");
+  await showsMenu(["Modules", "seats", ...HOST_PAGES]);
+  await tab.page.unrouteAll({ behavior: "wait" });
+
   await tab.run("SET CATALOG default_catalog");
   await tab.sees("In force: SET CATALOG");
   await cluster.activate("kv@1.0.0");

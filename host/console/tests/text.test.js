@@ -134,7 +134,12 @@ test("a waiting upgrade and a full disk are problems with a cure, the worst firs
   const leader = { IP: "fd00::1", EditLogPort: "9010", Role: "LEADER", Alive: "true", ErrMsg: "" };
   const frontends = [
     { ...leader, Upgrade: "cluster version 5 waits; run `quorate upgrade`" },
-    { ...leader, Role: "FOLLOWER", ErrMsg: "disk nearly full: writes are refused" },
+    {
+      ...leader,
+      Role: "FOLLOWER",
+      ErrMsg: "disk nearly full: writes are refused",
+      Problems: JSON.stringify([{ kind: "disk_full" }]),
+    },
   ];
   const [disk, upgrade, ...others] = problems({
     frontends,
@@ -150,14 +155,14 @@ test("a waiting upgrade and a full disk are problems with a cure, the worst firs
 });
 
 /**
- * Returns tone and cure for a frontend. Without kinds it is one of an earlier release.
+ * Returns tone and cure for a frontend.
  * @param {string} ErrMsg
- * @param {string[]} [kinds]
+ * @param {string[]} kinds
  */
 function advice(ErrMsg, kinds) {
   const row = { IP: "::1", EditLogPort: "9010", Role: "LEADER", Alive: "true", ErrMsg };
-  const Problems = JSON.stringify(kinds?.map((kind) => ({ kind })));
-  const frontends = [kinds ? { ...row, Problems } : row];
+  const Problems = JSON.stringify(kinds.map((kind) => ({ kind })));
+  const frontends = [{ ...row, Problems }];
   const [{ tone, cure }] = problems({ frontends, warnings: [], backups: [], metrics: new Map() });
   return `${tone}: ${cure}`;
 }
@@ -172,19 +177,22 @@ test("a folder that is not mounted has one cure, whatever its path says", () => 
   ]) {
     const message = `it does not see the folder of the documents in file:///${path}: mount it there`;
     const wanted = "bad: All frontends need this location at the same path.";
-    assert.deepEqual([advice(message, ["folder_unseen"]), advice(message)], [wanted, wanted], path);
+    assert.equal(advice(message, ["folder_unseen"]), wanted, path);
   }
 });
 
 test("a quarantined frontend is to be rebuilt, although its message names a majority", () => {
   const message = "its state differs from that of other frontends: no digest has a majority";
-  assert.match(advice(message), /cluster rebuild/);
+  assert.match(advice(message, ["quarantined"]), /cluster rebuild/);
   assert.match(advice("in other words", ["catching_up", "quarantined"]), /cluster rebuild/);
 });
 
 test("a note hides no problem, not even one of a later release", () => {
-  assert.match(advice("on the same machine as disk1:9010"), /^info: One failure/);
-  assert.equal(advice("http_port is 1; its clock is 6.0 s behind; at most 5.0 s"), "warn: ");
+  assert.match(
+    advice("on the same machine as disk1:9010", ["shared_machine"]),
+    /^info: One failure/,
+  );
+  assert.equal(advice("a; b", ["http_port_differs", "clock_differs"]), "warn: ");
   assert.match(advice("a; b", ["shared_machine", "too_hot"]), /^warn: Its fe.log/);
 });
 

@@ -96,7 +96,8 @@ pub async fn check(
         }
         Ok(())
     };
-    let mut survey = Survey::take(&reader, (warehouse, before_us), &heads, see).await?;
+    let whole = [(warehouse.clone(), true)];
+    let mut survey = Survey::take(&reader, (warehouse, before_us), &whole, &heads, see).await?;
     survey.lost.forget_registered(&reader, &holds).await;
 
     let is_checked = |table: &&Table| table.state == State::Live && table.folder.is_in(warehouse);

@@ -110,7 +110,7 @@ pub(crate) trait Scope: Sync {
     /// Gets each file or folder that stays for now, although no table names it.
     fn pass_over(&self, _file: &Place) {}
 
-    /// Returns the folders for [`Survey::take_in`], as of the first look. `None` lists everything.
+    /// Returns the folders for [`Survey::take`], as of the first look. `None` lists everything.
     fn listed(&self) -> Option<Vec<(Place, bool)>> {
         None
     }
@@ -142,7 +142,6 @@ pub(crate) async fn clean_within(
     let mut alive = Alive::new(store, &wanted.warehouse).await?;
     alive.mark(catalog.look().await?, observer.progress).await?;
     let holds = catalog.holds().await?;
-    let holds = if holds.is_known { holds } else { alive.list_by_logs().await };
     alive.obey(&holds, wanted.before_us).await;
     for (document, used_us) in holds.owners.values().flat_map(|owner| &owner.retired) {
         if *used_us >= wanted.before_us && scope.allows(document) {
@@ -175,7 +174,7 @@ pub(crate) async fn clean_within(
     };
     let within = (&wanted.warehouse, wanted.before_us);
     let folders = scope.listed().unwrap_or_else(|| vec![(wanted.warehouse.clone(), true)]);
-    let survey = Survey::take_in(&alive.reader, within, &folders, &alive.heads, see).await?;
+    let survey = Survey::take(&alive.reader, within, &folders, &alive.heads, see).await?;
     catch_up(&mut alive, catalog).await?;
     if !copies.is_empty() {
         alive.keep_copies(copies.needed(&catalog.moments().await?));

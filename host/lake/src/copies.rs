@@ -25,7 +25,6 @@ const SECOND_US: i64 = 1_000_000;
 
 /// The moments that a catalog keeps. Times are in microseconds since 1970, cut to whole seconds.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct KeptMoments {
     /// The times of the tags, in ascending order.
     pub(crate) tags: Vec<i64>,

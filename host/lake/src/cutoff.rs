@@ -4,15 +4,10 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use quorate_sql::{CatalogStatement, catalog_statement, quote_ident};
-use quorate_wire::errors;
 
 use crate::Place;
 use crate::rows::uncut;
-use crate::statements::{Reading, Statements, cell, is_error};
-
-/// The properties from which a catalog computes its minimum age of files.
-const AGE_PROPERTIES: [&str; 2] = ["maintenance.min-file-age", "maintenance.longest-write"];
+use crate::statements::Statements;
 
 /// Returns the time before which files have an age, in microseconds since 1970. The age counts from
 /// the earliest of the clocks, so one clock that is ahead makes no file older. During a pause after
@@ -34,8 +29,6 @@ pub struct Protection {
     pub paused_at_us: Option<i64>,
     /// The folders whose age of files is unknown.
     pub unclear: Vec<Unclear>,
-    /// True for a catalog up to release 0.4.0, which tells neither a pause nor such folders.
-    pub is_partial: bool,
 }
 
 /// A folder of a catalog or table with a property that may be meant to keep files, but is not
@@ -61,12 +54,7 @@ impl Protection {
     ) -> anyhow::Result<Self> {
         let query = "SELECT Name, Location, COALESCE(MinAgeMs, '') AS Age, \
                      COALESCE(PausedAtMs, '') AS Pause FROM quorate.warehouse_ages";
-        let rows = match uncut(client, query, ["Name", "Location", "Age", "Pause"]).await {
-            Err(error) if is_error(&error, errors::UNKNOWN_TABLE) => {
-                return Self::from_properties(client, catalog).await;
-            }
-            rows => rows?,
-        };
+        let rows = uncut(client, query, ["Name", "Location", "Age", "Pause"]).await?;
         anyhow::ensure!(rows.iter().any(|[name, ..]| name == catalog), "the catalog was dropped");
         let mut protection = Self::default();
         for [owner, location, age_ms, paused_at_ms] in rows {
@@ -90,23 +78,6 @@ impl Protection {
         self.min_age > before.min_age
             || self.paused_at_us.is_some() && before.paused_at_us.is_none()
             || self.unclear.iter().any(|folder| !before.unclear.contains(folder))
-    }
-
-    /// Reads the properties of a catalog of release 0.4.0 or earlier, which lacks the relation.
-    async fn from_properties(client: &dyn Statements, catalog: &str) -> anyhow::Result<Self> {
-        let show = format!("SHOW CREATE CATALOG {}", quote_ident(catalog));
-        let shown = client.run(&show, Reading::Latest).await?;
-        let text = shown.rows.first().and_then(|row| cell(&shown, row, "Create Catalog"));
-        let statement = catalog_statement(&text.context("the catalog is not shown")?)?;
-        let CatalogStatement::CreateCatalog(create) = statement else {
-            anyhow::bail!("the catalog is shown as another statement");
-        };
-        let mut min_age = Duration::ZERO;
-        for property in create.properties.iter().filter(|it| AGE_PROPERTIES.contains(&&*it.key)) {
-            let age = humantime::parse_duration(&property.value);
-            min_age = min_age.max(age.with_context(|| format!("the property {}", property.key))?);
-        }
-        Ok(Self { min_age, is_partial: true, ..Self::default() })
     }
 }
 

@@ -8,9 +8,8 @@ use quorate_holds::{Columns, Hold};
 use crate::Place;
 use crate::branches::{self, Incarnations};
 
-/// The holds of all catalogs of a cluster. The default stands for a catalog that has no such list.
+/// The holds of all catalogs of a cluster. The default has none, and knows of no branches.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct HoldList {
     pub(crate) is_known: bool,
     /// The holds by the id of their table, view or warehouse.

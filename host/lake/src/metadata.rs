@@ -234,13 +234,6 @@ impl Metadata {
         self.last_updated_ms.unwrap_or(i64::MAX).saturating_mul(1000)
     }
 
-    /// Returns the paths of earlier documents, each with the time at which it was replaced.
-    pub(crate) fn replaced(&self) -> impl Iterator<Item = (&str, i64)> {
-        let next = self.metadata_log.iter().flatten().skip(1).map(|next| next.timestamp_ms);
-        let next = next.chain([self.last_updated_ms]);
-        self.earlier().zip(next.map(|ms| ms.unwrap_or(i64::MAX).saturating_mul(1000)))
-    }
-
     /// Returns the time of the newest snapshot of a streaming writer, and whether it is the last.
     pub(crate) fn streamed_us(&self) -> Option<(i64, bool)> {
         let mut all = self.snapshots().iter().rev().enumerate();

@@ -5,19 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, bail, ensure};
 use quorate_sql::quote_string;
-use quorate_wire::errors;
 
-use crate::statements::{self, Reading, Statements, failure_in, is_error, is_transient, wording};
+use crate::statements::{self, Reading, Statements};
 use crate::{Folder, HoldList, Inventory, KeptMoments, Place, Role, State, Table, branches};
 
 /// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
 const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
     '-' AS Detail FROM quorate.warehouses UNION ALL \
     SELECT 'TABLE', Name, Type, State, Location, MetadataLocation FROM quorate.warehouse_tables";
-/// The time that follows the role of a folder in which other programs may have files. For a catalog
-/// before 0.3.0, which does not know that, each folder has one.
-const SHARED_SINCE: [&str; 2] =
-    ["CASE WHEN Sharing <> 'OWN' THEN COALESCE(ChosenMs, 0) END", "COALESCE(ChosenMs, 0)"];
+/// The time that follows the role of a folder in which other programs may have files.
+const SHARED_SINCE: &str = "CASE WHEN Sharing <> 'OWN' THEN COALESCE(ChosenMs, 0) END";
 const HOLD_COLUMNS: [&str; 6] = ["Id", "Kind", "Name", "Location", "Detail", "TimeMs"];
 /// The number of holds that one query reads. It is above that of any one table.
 const HOLDS_MAX: usize = 5000;
@@ -33,28 +30,25 @@ type Row = [String; 6];
 /// # Errors
 /// If the frontend refuses the query, or sends only a part of the rows.
 pub async fn read(client: &dyn Statements) -> anyhow::Result<(Inventory, Vec<String>)> {
-    match with_folders(client, "'FOLDER'").await {
-        Err(error) if failure_in(&error).as_ref().is_some_and(wording::lacks_folders) => {
-            let (mut inventory, names) = parse(all(client, TABLES).await?)?;
-            inventory.chosen = inventory.tables.iter().map(|it| (it.folder.clone(), 0)).collect();
-            Ok((inventory, names))
-        }
-        rows => parse(rows?),
-    }
+    parse(with_folders(client, "'FOLDER'").await?)
+}
+
+/// Returns only the warehouses and tables, which the catalog of every release lists. That is enough
+/// for a check, but not for a cleanup.
+///
+/// # Errors
+/// If the frontend refuses the query, or sends only a part of the rows.
+pub async fn read_tables(client: &dyn Statements) -> anyhow::Result<(Inventory, Vec<String>)> {
+    parse(uncut(client, TABLES, COLUMNS).await?)
 }
 
 /// Returns the rows of all warehouses, tables and folders. `part` is the first value of a folder.
 async fn with_folders(client: &dyn Statements, part: &str) -> anyhow::Result<Vec<Row>> {
-    let [present, earlier] = SHARED_SINCE.map(|since| {
-        format!(
-            "{TABLES} UNION ALL SELECT {part}, Name, Type, State, Location, \
-             CONCAT_WS(' ', Role, {since}) FROM quorate.warehouse_folders"
-        )
-    });
-    match all(client, &present).await {
-        Err(error) if !is_transient(&error) => all(client, &earlier).await,
-        rows => rows,
-    }
+    let query = format!(
+        "{TABLES} UNION ALL SELECT {part}, Name, Type, State, Location, \
+         CONCAT_WS(' ', Role, {SHARED_SINCE}) FROM quorate.warehouse_folders"
+    );
+    uncut(client, &query, COLUMNS).await
 }
 
 /// Returns the holds of all catalogs. Sees everything that was acknowledged before.
@@ -62,20 +56,15 @@ async fn with_folders(client: &dyn Statements, part: &str) -> anyhow::Result<Vec
 /// # Errors
 /// If the frontend refuses the query, or sends only a part of the rows.
 pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
-    let (mut list, mut from) = (HoldList::default(), 0);
+    let mut list = HoldList { is_known: true, ..HoldList::default() };
+    let mut from = 0;
     loop {
         let query = format!(
             "SELECT {} FROM quorate.warehouse_holds WHERE Id >= {from} LIMIT {HOLDS_MAX}",
             HOLD_COLUMNS.join(", ")
         );
-        let rows = match uncut(client, &query, HOLD_COLUMNS).await {
-            Err(error) if !list.is_known && is_error(&error, errors::UNKNOWN_TABLE) => {
-                return Ok(list);
-            }
-            rows => rows?,
-        };
+        let rows = uncut(client, &query, HOLD_COLUMNS).await?;
         let is_cut = rows.len() == HOLDS_MAX;
-        list.is_known = true;
         for [id, kind, name, location, detail, time_ms] in rows {
             let hold = crate::holds::decode(kind, location, detail, &time_ms)?;
             list.add(id.parse().context("the id of a pin")?, name, hold)?;
@@ -155,10 +144,6 @@ pub(crate) fn with_permits(rows: Vec<Row>) -> anyhow::Result<(Inventory, BTreeMa
         }
     }
     Ok((parse(rows)?.0, permits))
-}
-
-async fn all(client: &dyn Statements, query: &str) -> anyhow::Result<Vec<Row>> {
-    uncut(client, query, COLUMNS).await
 }
 
 /// Returns all rows of a query. The variable `sql_select_limit` cuts each result without a warning,

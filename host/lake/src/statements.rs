@@ -1,7 +1,5 @@
 //! The interface to the SQL of a frontend.
 
-pub(crate) mod wording;
-
 use futures_util::future::BoxFuture;
 pub use quorate_refusal::{failure_in, is_error, is_transient, refusal, retold};
 use quorate_wire::{Rows, Value};
@@ -18,7 +16,7 @@ pub enum Reading {
 /// A frontend that runs statements, also several at once.
 pub trait Statements: Send + Sync {
     /// Runs a statement within a time limit. An answer without a result set has no columns and
-    /// rows. An error that a frontend has sent comes from [`refusal`], or has the same text.
+    /// rows. An error that a frontend has sent comes from [`refusal`].
     fn run<'a>(&'a self, sql: &'a str, reading: Reading) -> BoxFuture<'a, anyhow::Result<Rows>>;
 }
 

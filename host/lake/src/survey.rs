@@ -127,23 +127,13 @@ pub struct Stray<'a> {
 }
 
 impl Survey {
-    /// Lists a warehouse, and passes each file but the markers to `see`. Files that were created at
-    /// `young_us` or later are young.
+    /// Lists folders of a warehouse, and passes each file but the markers to `see`. Files that were
+    /// created at `young_us` or later are young. The listing of the folders with true must succeed.
+    /// Any other is in doubt if it fails, because a user can name any folder.
     ///
     /// # Errors
     /// If the listing fails, or `see` does.
     pub async fn take(
-        reader: &Reader<'_>,
-        (warehouse, young_us): (&Place, i64),
-        heads: &Heads,
-        see: &mut (dyn FnMut(&Listed) -> anyhow::Result<()> + Send),
-    ) -> anyhow::Result<Self> {
-        Self::take_in(reader, (warehouse, young_us), &[(warehouse.clone(), true)], heads, see).await
-    }
-
-    /// Works as [`take`](Self::take) for some folders of the warehouse. The listing of those with
-    /// true must succeed. Any other is in doubt if it fails, because a user can name any folder.
-    pub async fn take_in(
         reader: &Reader<'_>,
         (warehouse, young_us): (&Place, i64),
         listed: &[(Place, bool)],

@@ -60,6 +60,9 @@ pub trait Cluster: Statements {
     /// worker asks twice a second.
     fn position(&self) -> Option<u64>;
 
+    /// Fails if the active catalog is too old to tell a worker all that it must check.
+    fn check_catalog(&self) -> BoxFuture<'_, anyhow::Result<()>>;
+
     /// Reads the marker of a warehouse. Returns the reason if another cluster or generation owns
     /// it, and `None` if this one does.
     fn other_owner<'a>(&'a self, at: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>>;
@@ -88,17 +91,13 @@ pub trait Engines: Send + Sync {
         Vec::new()
     }
 
-    /// Compacts the files of the task's table. Dropping the future cancels the compaction.
-    fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>>;
-
-    /// Works as [`merge`](Self::merge), for engines that reach the table through the worker.
-    fn merge_through<'a>(
+    /// Compacts the files of the task's table. An engine without keys and login reaches the table
+    /// through `table`. Dropping the future cancels the compaction.
+    fn merge<'a>(
         &'a self,
         task: &'a Task,
-        _table: TableAccess<'a>,
-    ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
-        self.merge(task)
-    }
+        table: TableAccess<'a>,
+    ) -> BoxFuture<'a, anyhow::Result<Outcome>>;
 
     /// Returns the catalogs that may be [served](Self::serves), or `None` to tell the cluster
     /// nothing. An ordered compaction fails early if all known workers lack an engine for its
@@ -114,7 +113,11 @@ impl Engines for () {
         false
     }
 
-    fn merge<'a>(&'a self, _task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+    fn merge<'a>(
+        &'a self,
+        _: &'a Task,
+        _: TableAccess<'a>,
+    ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
         Box::pin(async { anyhow::bail!("this worker has no engine") })
     }
 }
@@ -257,6 +260,15 @@ impl Worker {
         while counts.changed().await.is_ok() {
             loop {
                 let Some(claim) = self.claim(kind, &counts.borrow_and_update()) else { break };
+
+                // The catalog runs an expiry itself, by its own checks.
+                if kind != Kind::Expire
+                    && let Err(error) = self.parts.cluster.check_catalog().await
+                {
+                    self.complain(&error, &mut told);
+                    break;
+                }
+
                 let asked = self.now();
                 let found = self.parts.cluster.run(&claim, Reading::Local).await;
                 let task = found.and_then(|found| {

@@ -1,8 +1,6 @@
 //! Carries the failure that a frontend has sent inside an error, so that a client decides by its
 //! code. The program and the library `quorate_lake` pass such errors to each other.
 
-mod wording;
-
 use std::fmt;
 
 use quorate_wire::{ErrorCode, Failure, errors};
@@ -31,7 +29,7 @@ pub fn refusal(failure: &Failure) -> anyhow::Error {
 /// Returns the failure inside an error, below any context. `None` if no frontend has sent one.
 pub fn failure_in(error: &anyhow::Error) -> Option<Failure> {
     let sent = error.chain().find_map(|cause| cause.downcast_ref::<SentFailure>());
-    sent.map(|sent| sent.failure.clone()).or_else(|| wording::failure(&error.to_string()))
+    sent.map(|sent| sent.failure.clone())
 }
 
 /// Returns an error with a changed text and the same failure.
@@ -55,8 +53,6 @@ pub fn is_transient(error: &anyhow::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use anyhow::anyhow;
-
     use super::*;
 
     #[test]
@@ -71,12 +67,5 @@ mod tests {
                 assert_eq!(is_transient(&error), passes);
             }
         }
-    }
-
-    #[test]
-    fn the_bare_text_of_a_refusal_counts_unless_it_is_quoted() {
-        let text = refusal(&Failure::of(errors::CONFLICT, "a (b): c")).to_string();
-        assert!(is_error(&anyhow!("{text}"), errors::CONFLICT));
-        assert_eq!(failure_in(&anyhow!("cannot read /{text}")), None);
     }
 }

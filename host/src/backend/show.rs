@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::cluster::membership::votes::Leaver;
 use crate::raft::ReadError;
 use crate::session::{Answer, Consistency, StatementContext};
-use crate::types::wording::{NO_MAJORITY, OUTDATED, is_outdated};
+use crate::types::wording::{OUTDATED, is_outdated};
 
 /// Maximum time that the statement waits for the leader.
 const CONFIRM_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -89,7 +89,7 @@ fn lacks_majority(failure: &Failure) -> bool {
 fn outdated(failure: Failure, lsn: u64) -> Warning {
     let reason = if lacks_majority(&failure) {
         // The message of this failure advises to run SHOW FRONTENDS, so it is replaced.
-        NO_MAJORITY.to_owned()
+        "no majority of the followers answers".to_owned()
     } else {
         failure.message
     };

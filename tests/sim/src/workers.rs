@@ -15,7 +15,7 @@ use quorate::documents::{DocumentStore, StoreError};
 use quorate::wasm::Request;
 use quorate_lake::statements::{Reading, Statements, refusal};
 use quorate_lake::worker::{
-    Cluster, Ending, Engines, Event, Kind, Outcome, Parts, Settings, Task, Worker,
+    Cluster, Ending, Engines, Event, Kind, Outcome, Parts, Settings, TableAccess, Task, Worker,
 };
 use quorate_lake::{Entry, Listed, Place, Store};
 use quorate_wire::{Body, Rows, Value};
@@ -214,6 +214,10 @@ impl Cluster for Station {
         None
     }
 
+    fn check_catalog(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        ready(Ok(())).boxed()
+    }
+
     fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
         ready(Ok(None)).boxed()
     }
@@ -274,7 +278,11 @@ impl Engines for Station {
         true
     }
 
-    fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+    fn merge<'a>(
+        &'a self,
+        task: &'a Task,
+        _: TableAccess<'a>,
+    ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
         let merge = async move {
             let names = [task.table.clone().context("a merge names no table")?];
             let outcome = match self.client.has_branches {

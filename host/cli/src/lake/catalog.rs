@@ -12,10 +12,12 @@ use quorate::proto::client::subscribe_request::Start;
 use quorate::types::{ClusterId, Generation};
 use quorate_lake::cutoff::{Protection, Unclear};
 use quorate_lake::{Folder, HoldList, Inventory, Place, Role, State, rows};
+use quorate_refusal::is_error;
+use quorate_wire::errors;
 use tokio::time::{Instant, timeout};
 
 use super::files::{Files, location};
-use super::remote::{Remote, recovery_us};
+use super::remote::{Remote, catalog_refusal, recovery_us};
 use super::rest::Rest;
 use crate::Exit;
 use crate::client::{Client, Connector, Endpoints, call_error, port};
@@ -60,13 +62,29 @@ pub struct Catalog {
     pub is_undecided: bool,
     /// The protection that a cleanup follows. Each look at the tables fails if it has grown.
     pub followed: Option<Protection>,
+    /// True if the catalog came with too old a release. Only a check accepts that.
+    is_too_old: bool,
+}
+
+/// The use that a command makes of a catalog.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    /// It only compares tables and files. A restored backup of any release can be checked.
+    Check,
+    /// It changes the catalog, or tells which files can go.
+    Change,
 }
 
 impl Source {
-    pub async fn connect(self) -> Result<Catalog, Exit> {
+    pub async fn connect(self, purpose: Purpose) -> Result<Catalog, Exit> {
         let Self { catalog: name, endpoints, keys_file } = self;
         let connector = endpoints.login.connector().await?;
         let (mut client, address) = endpoints.reach(&connector).await?;
+        let is_too_old = match catalog_refusal(&Remote(client.clone(), TIMEOUT)).await? {
+            Some(refusal) if purpose == Purpose::Change => return Err(refusal.into()),
+            refusal => refusal.is_some(),
+        };
+
         let (name, warehouse) = warehouse(&client, &name).await?;
         let stores = Stores::of_process(keys_file);
         let (owner, recovery) = owner(&mut client).await?;
@@ -85,13 +103,14 @@ impl Source {
             must_own,
             is_undecided: false,
             followed: None,
+            is_too_old,
         })
     }
 }
 
 /// Returns the name and the folder of a catalog.
 async fn warehouse(client: &Client, name: &str) -> anyhow::Result<(String, Place)> {
-    let (inventory, names) = rows::read(&Remote(client.clone(), TIMEOUT)).await?;
+    let (inventory, names) = rows::read_tables(&Remote(client.clone(), TIMEOUT)).await?;
     let similar = || names.iter().position(|known| known.eq_ignore_ascii_case(name));
     let at = names.iter().position(|known| known == name).or_else(similar).with_context(|| {
         format!("there is no Iceberg catalog '{name}'; SHOW CATALOGS lists all catalogs")
@@ -118,6 +137,10 @@ impl quorate_lake::Catalog for Catalog {
         if self.must_own {
             self.check_owner().await?;
         }
+        if self.is_too_old {
+            return Ok(rows::read_tables(&self.statements()).await?.0);
+        }
+
         let (mut inventory, _) = rows::read(&Remote(self.client.clone(), TIMEOUT)).await?;
         let Some(followed) = &self.followed else { return Ok(inventory) };
         ensure!(
@@ -137,7 +160,12 @@ impl quorate_lake::Catalog for Catalog {
     }
 
     async fn holds(&mut self) -> anyhow::Result<HoldList> {
-        let holds = rows::holds(&Remote(self.client.clone(), TIMEOUT)).await?;
+        let holds = match rows::holds(&self.statements()).await {
+            Err(error) if self.is_too_old && is_error(&error, errors::UNKNOWN_TABLE) => {
+                HoldList::default()
+            }
+            holds => holds?,
+        };
         self.is_undecided = holds.is_taken_over(&self.warehouse);
         Ok(holds)
     }

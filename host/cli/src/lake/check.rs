@@ -7,7 +7,7 @@ use quorate::types::wall_clock_us;
 use quorate_lake::check::{Finding, Kind, check};
 use serde_json::json;
 
-use super::catalog::Source;
+use super::catalog::{Purpose, Source};
 use super::{BAR, progress};
 use crate::{Exit, exit, table};
 
@@ -66,7 +66,7 @@ fn advice(kind: Kind) -> &'static str {
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let Arguments { source, json } = arguments;
-    let mut catalog = source.connect().await?;
+    let mut catalog = source.connect(Purpose::Check).await?;
     let files = catalog.files.clone();
     let mut before_us = wall_clock_us() + clock_offset_us() - COMMIT_US;
     if let Err(error) = catalog.check_owner().await {

@@ -12,7 +12,7 @@ use quorate_lake::cutoff::{self, Protection};
 use quorate_lake::{Doubt, Kept, Listed};
 use serde_json::json;
 
-use super::catalog::Source;
+use super::catalog::{Purpose, Source};
 use super::{BAR, clock, progress};
 use crate::{Exit, table};
 
@@ -54,7 +54,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
                        need younger files";
         return Err(Exit::usage(anyhow!(message)));
     }
-    let mut catalog = source.connect().await?;
+    let mut catalog = source.connect(Purpose::Change).await?;
     let files = catalog.files.clone();
     if let Err(error) = catalog.check_owner().await {
         if delete {
@@ -90,12 +90,6 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
 
 /// Warns if the command keeps more files than the user expects, or fewer than the catalog would.
 fn tell_protection(protection: &Protection, older_than: Option<Duration>) {
-    if protection.is_partial {
-        table::print_error(
-            "this catalog is of an earlier release, so a misspelt or misplaced property of \
-             maintenance keeps no file. Run `quorate upgrade` first if you are unsure of them",
-        );
-    }
     if let Some(paused_at_us) = protection.paused_at_us {
         table::print_error(&format!(
             "the cluster's time has leapt, so the age of files counts up to {}. `quorate status` \

@@ -11,8 +11,6 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
-use quorate_refusal::is_error;
-use quorate_wire::errors;
 
 use super::script;
 use crate::Exit;
@@ -114,15 +112,8 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
 /// Returns the address of the console of the first frontend that answers.
 async fn ask_for_console(endpoints: &Endpoints, connector: &Connector) -> Result<String, Exit> {
     let (mut client, address) = endpoints.reach(connector).await?;
-    let found = match port(&mut client, "http_port", TIMEOUT).await {
-        Err(error) if is_error(&error, errors::DENIED) => {
-            return Err(Exit::usage(anyhow!(
-                "before release 0.5.0, a frontend tells the console's address only to operators; \
-                 give it as --console or QUORATE_CONSOLE, such as https://fe1:8030"
-            )));
-        }
-        found => found?.with_context(|| format!("{address} names no http_port; use --console"))?,
-    };
+    let found = port(&mut client, "http_port", TIMEOUT).await?;
+    let found = found.with_context(|| format!("{address} names no http_port; use --console"))?;
     let (url, _) = connector.http(address, found)?;
     Ok(url)
 }

@@ -23,7 +23,7 @@ use quorate_lake::import::{Decision, Offer, Target, decide};
 use quorate_lake::{Catalog as _, Place};
 use reqwest::StatusCode;
 
-use super::catalog::{Catalog, Source};
+use super::catalog::{Catalog, Purpose, Source};
 use super::rest::{Kind, Loaded, Namespace, Object, Refused, Registration, Rest, is};
 use crate::client::tls;
 use crate::login::Access;
@@ -104,7 +104,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         scope,
         yes,
     } = arguments;
-    let mut catalogs = vec![source.connect().await?];
+    let mut catalogs = vec![source.connect(Purpose::Change).await?];
     for name in &also {
         catalogs.push(catalogs[0].other(name).await?);
     }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::catalog::Source;
+use super::catalog::{Purpose, Source};
 use super::rest::{Kind, Object, Registration};
 use crate::{Exit, lasting, table};
 
@@ -29,7 +29,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let namespace = namespace.split('.').map(str::to_owned).collect();
     let kind = if view { Kind::View } else { Kind::Table };
     let object = Object { kind, namespace, name };
-    let rest = source.connect().await?.rest().await?;
+    let rest = source.connect(Purpose::Change).await?.rest().await?;
     let how = if replace { Registration::Replacing } else { Registration::New };
     for name in rest.register(&object, &file, how).await? {
         table::print_error(&format!("left out the property {name:?}, which steers clients"));

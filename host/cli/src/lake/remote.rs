@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use quorate::cluster::upgrade::catalog_too_old;
 use quorate::proto::client::{self, Consistency, execute_response, value};
-use quorate_lake::statements::{Reading, Statements};
-use quorate_wire::{Column, Rows, Value};
+use quorate_lake::statements::{Reading, Statements, refusal};
+use quorate_wire::contract::CATALOG_MODULE;
+use quorate_wire::{Column, Failure, Rows, Value, errors};
 
 use crate::client::{Client, execute_with};
 
@@ -29,7 +31,22 @@ impl Statements for Remote {
     }
 }
 
-/// Returns the recovery that the answer to a subscription names. Frontends before 0.3.0 name none.
+/// Returns the refusal of the active catalog, if that came with too old a release. Whoever may read
+/// the tables of all warehouses may ask.
+pub async fn catalog_refusal(cluster: &dyn Statements) -> anyhow::Result<Option<anyhow::Error>> {
+    let query = format!(
+        "SELECT ShippedWith FROM quorate.modules \
+         WHERE Name = '{CATALOG_MODULE}' AND ActiveSinceLsn IS NOT NULL"
+    );
+    let found = cluster.run(&query, Reading::Latest).await?;
+
+    // The release of an operator's own build is unknown. If such a catalog lacks a table that a
+    // cleanup reads, the cleanup fails there.
+    let Some(Value::Text(release)) = found.rows.iter().flatten().next() else { return Ok(None) };
+    Ok(catalog_too_old(release).map(|reason| refusal(&Failure::of(errors::OTHER, reason))))
+}
+
+/// Returns the recovery that the answer to a subscription names.
 pub fn recovery_us<T>(response: &tonic::Response<T>) -> Option<u64> {
     response.metadata().get(quorate::grpc::RECOVERY_HEADER)?.to_str().ok()?.parse().ok()
 }

@@ -34,10 +34,8 @@ pub(super) async fn renew(
     });
     let bindings: Vec<_> = bindings.collect();
     let using = format!("USING {}", quote_string(rule));
-    // A catalog before 0.3.0 has neither the counts nor the trial.
-    let has_trials = found.columns.iter().any(|column| column.name == "Failures");
     let moving = |binding: &str| format!("ALTER COMMIT RULE {} {using}", quote_ident(binding));
-    for (binding, _) in bindings.iter().filter(|(_, used)| has_trials && used != rule) {
+    for (binding, _) in bindings.iter().filter(|(_, used)| used != rule) {
         table::print_error(&format!("trying {rule} for the binding {binding}"));
         match latest_rows(client, &format!("EXPLAIN {}", moving(binding)), TIMEOUT).await {
             Err(error) if !moves && is_error(&error, errors::DENIED) => {

@@ -33,23 +33,12 @@ pub struct Arguments {
 pub async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let Arguments { module, beside, limit, timeout } = arguments;
     let timeout = Duration::from_secs(*timeout);
-    check_at(&mut endpoints.connect().await?, (module, *beside), *limit, timeout, &[]).await
+    check(&mut endpoints.connect().await?, (module, *beside), *limit, timeout, &[]).await
 }
 
 /// Prints the findings about an installed module, and fails if one of them is an error whose
-/// subject is not `accepted`.
+/// subject is not `accepted`. With `beside`, checks the module as one beside the default module.
 pub async fn check(
-    client: &mut Client,
-    module: &str,
-    limit: Option<u64>,
-    timeout: Duration,
-    accepted: &[&str],
-) -> Result<(), Exit> {
-    check_at(client, (module, false), limit, timeout, accepted).await
-}
-
-/// Works as [`check`]. With `beside`, checks the module as one beside the default module.
-pub async fn check_at(
     client: &mut Client,
     (module, beside): (&str, bool),
     limit: Option<u64>,

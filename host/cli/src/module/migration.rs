@@ -7,7 +7,7 @@ use quorate::proto::client::{Row, Rows};
 
 use super::TIMEOUT;
 use crate::client::{Client, latest_rows, rows, with_hint};
-use crate::{Exit, release_0_5, table};
+use crate::{Exit, table};
 
 /// Pause between two readings of a migration's progress.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
@@ -23,10 +23,7 @@ impl PendingMigration {
     /// Returns the migration in a row of `SHOW MODULES`.
     pub fn of(modules: &Rows, row: &Row) -> Option<Self> {
         let progress = table::cell(modules, row, "Migration")?;
-        let is_stopped = match table::cell(modules, row, "MigrationState") {
-            Some(state) => state == "STOPPED",
-            None => release_0_5::has_migration_stopped(&progress),
-        };
+        let is_stopped = table::cell(modules, row, "MigrationState").as_deref() == Some("STOPPED");
         Some(Self { progress, is_stopped })
     }
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate::proto::client::{Rows, value};
 
-use crate::client::{Client, rows};
-use crate::{release_0_5, table};
+use crate::client::{Client, rows, too_old};
+use crate::table;
 
 /// The properties for programs. They repeat what the others say, so people do not get them.
 const FOR_PROGRAMS: [&str; 9] = [
@@ -23,7 +23,7 @@ const FOR_PROGRAMS: [&str; 9] = [
 /// The answer to `EXPLAIN ACTIVATE MODULE` or `EXPLAIN ROLLBACK MODULE`.
 pub struct ActivationPlan {
     pub facts: PlanFacts,
-    /// The module that would become active, as `name@version`. Release 0.5.0 does not say it.
+    /// The module that would become active, as `name@version`.
     pub to_module: Option<String>,
     /// True if the module becomes active only after its tables are converted in steps.
     pub converts_first: bool,
@@ -58,18 +58,16 @@ impl ActivationPlan {
         timeout: Duration,
     ) -> anyhow::Result<Self> {
         let mut answer = rows(client, &format!("EXPLAIN {statement}"), timeout).await?;
-        let facts = match table::property(&answer, "Voters") {
-            Some(voters) => PlanFacts {
-                from_module: table::property(&answer, "FromModule"),
-                to_name: table::property(&answer, "ToName"),
-                voters: voters.parse()?,
-                missing_voters: table::properties(&answer, "MissingVoter"),
-                refusing_frontends: table::properties(&answer, "RefusingFrontend"),
-            },
-            None => release_0_5::plan_facts(&answer),
+        let verdict = table::property(&answer, "VerdictCode").ok_or_else(too_old)?;
+        let facts = PlanFacts {
+            from_module: table::property(&answer, "FromModule"),
+            to_name: table::property(&answer, "ToName"),
+            voters: table::property(&answer, "Voters").unwrap_or_default().parse()?,
+            missing_voters: table::properties(&answer, "MissingVoter"),
+            refusing_frontends: table::properties(&answer, "RefusingFrontend"),
         };
 
-        let is_refused = table::property(&answer, "VerdictCode").as_deref() == Some("REFUSED");
+        let is_refused = verdict == "REFUSED";
         let is_true = |name| table::property(&answer, name).as_deref() == Some("true");
         let lacks_only_token = is_true("LacksOnlyToken");
         let to_module = table::property(&answer, "ToModule");

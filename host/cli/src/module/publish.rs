@@ -146,7 +146,7 @@ pub(super) async fn put_in_force(
     compiling::wait(client, module, order.gate).await?;
     table::print_error(&format!("checking {module} on a copy of the state"));
     let (limit, timeout) = (order.replay_limit, order.check_timeout);
-    check::check_at(client, (module, is_beside), limit, timeout, &BREAKS).await?;
+    check::check(client, (module, is_beside), limit, timeout, &BREAKS).await?;
 
     table::print_error(&format!("activating {module}"));
     let head = activate::head(module, is_beside);

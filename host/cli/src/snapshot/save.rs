@@ -15,7 +15,7 @@ use quorate::proto::client::SaveSnapshotRequest;
 use quorate::session::BackupHold;
 
 use super::{blocking, failure};
-use crate::client::{Client, Endpoints, call_error, execute};
+use crate::client::{Client, Endpoints, call_error, execute, too_old};
 use crate::signals::StopSignals;
 use crate::{Exit, table};
 
@@ -97,7 +97,7 @@ fn tell_hold(wishes: Wishes, hold: Option<BackupHold>) -> Result<(), Exit> {
             table::print_error(&format!("note: {UNHELD}; --hold 30d would keep them for 30 days"));
         }
         (Some(_), Some(BackupHold::Missing(why))) => return Err(anyhow!("{UNHELD}: {why}").into()),
-        (Some(_), None) => return Err(anyhow!("{UNHELD}: upgrade the frontend to 0.3.0").into()),
+        (Some(_), None) => return Err(too_old().context(UNHELD).into()),
         _ => {}
     }
     Ok(())

@@ -17,8 +17,8 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Code;
 
 use super::judge::{Doubt, Frontend, Role, View};
-use crate::client::{Client, Connector, Endpoints, address, call_error};
-use crate::{Exit, exit, release_0_5, table};
+use crate::client::{Client, Connector, Endpoints, address, call_error, too_old};
+use crate::{Exit, exit, table};
 
 /// The time for which other endpoints are awaited after an answer that a majority has confirmed, if
 /// that shows a frontend as down. Otherwise an endpoint that is merely slow would count as silent.
@@ -107,7 +107,13 @@ async fn look(client: &mut Client, endpoint: &str, limit: Duration) -> Result<Vi
         let code = if is_refused { exit::FAILED } else { exit::UNREACHABLE };
         Exit::new(code, call_error(&status).context(endpoint.to_owned()))
     })?;
-    let view = view(endpoint, response.into_inner());
+    let response = response.into_inner();
+    if let Some(Body::Rows(rows)) = &response.body
+        && !rows.columns.iter().any(|column| column.name == "Confirmation")
+    {
+        return Err(too_old().context(endpoint.to_owned()).into());
+    }
+    let view = view(endpoint, response);
     Ok(view.ok_or_else(|| anyhow!("{endpoint} sent no list of frontends"))?)
 }
 
@@ -136,14 +142,13 @@ fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
         response.warnings.into_iter().partition(|warning| warning.code == of_vote);
     let mut notes: Vec<_> = others.into_iter().map(|warning| warning.message).collect();
     let first = rows.rows.first()?;
-    let doubt = match text(&rows, first, "Confirmation").as_deref() {
-        Some("CONFIRMED") => None,
-        Some(code) => {
+    let doubt = match text(&rows, first, "Confirmation")?.as_str() {
+        "CONFIRMED" => None,
+        code => {
             // The first warning has the reason.
             let reason = if notes.is_empty() { code.to_owned() } else { notes.remove(0) };
             Some(Doubt { lacks_majority: code == "NO_MAJORITY", reason })
         }
-        None => release_0_5::take_doubt(&mut notes),
     };
 
     let upgrades = rows.rows.iter().filter_map(|row| text(&rows, row, "Upgrade"));
@@ -185,10 +190,7 @@ fn frontend(rows: &Rows, row: &Row) -> Option<Frontend> {
         lag_ms: number(rows, row, "LagMs"),
         version: cell("Version"),
         module: cell("Module"),
-        reported: FrontendProblem::from_cells(
-            cell("Problems").as_deref(),
-            cell("ErrMsg").as_deref(),
-        ),
+        reported: FrontendProblem::from_cell(cell("Problems").as_deref()),
         problem: None,
     })
 }

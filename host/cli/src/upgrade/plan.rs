@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use quorate::cluster::VERSION;
-use quorate::cluster::upgrade::compare_release;
+use quorate::cluster::upgrade::{compare_release, frontend_too_old, is_too_old};
 use quorate::proto::client::Row;
 use quorate::types::{FrontendProblem, Level, ModuleDigest};
 
@@ -70,6 +70,11 @@ impl Plan {
     /// Asks the cluster. With `replaces_any`, a module of the operator's own is replaced too.
     pub async fn read(client: &mut Client, replaces_any: bool) -> anyhow::Result<Self> {
         let frontends = frontends(client).await?;
+        let is_old = |frontend: &&Frontend| frontend.version.as_deref().is_some_and(is_too_old);
+        if let Some(old) = frontends.iter().find(is_old) {
+            bail!("nothing was changed: {}", frontend_too_old(&old.address));
+        }
+
         let level = frontends.first().map_or(Level::FIRST, |frontend| frontend.level);
         let active = Active::read(client).await?;
         let is_own =
@@ -79,7 +84,6 @@ impl Plan {
             // The module of a program that embeds the server has a release too.
             _ if !active.is_catalog() && !replaces_any => Catalog::Absent,
             _ if CATALOG.is_none() => Catalog::Kept("this build has no lake".to_owned()),
-            // A frontend of an earlier release cannot tell where a module came from.
             _ if frontends.iter().any(|frontend| !frontend.is_upgraded()) => {
                 Catalog::Kept("not all frontends run this program".to_owned())
             }
@@ -208,7 +212,7 @@ impl Frontend {
     }
 }
 
-/// Returns the frontends that have joined. Release 0.1.0 has no columns for levels.
+/// Returns the frontends that have joined.
 pub async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Frontend>> {
     let found = latest_rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
     let frontends = found.rows.iter().filter_map(|row| {
@@ -222,10 +226,7 @@ pub async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Frontend>> {
             version: cell("Version"),
             level: level("Level"),
             newest: level("NewestLevel"),
-            problems: FrontendProblem::from_cells(
-                cell("Problems").as_deref(),
-                cell("ErrMsg").as_deref(),
-            ),
+            problems: FrontendProblem::from_cell(cell("Problems").as_deref()),
         })
     });
     Ok(frontends.collect())
@@ -244,14 +245,12 @@ impl Active {
         let cell = |column| table::cell(&modules, row, column);
         let required =
             |column| cell(column).with_context(|| format!("the frontend sent no {column}"));
-        // Earlier releases lack the column, and nothing is replaced while one of them runs.
-        let migrates_from = cell("MigratesFrom").map(|list| serde_json::from_str(&list));
         Ok(Self {
             name: required("Name")?,
             module: format!("{}@{}", required("Name")?, required("Version")?),
             digest: required("Digest")?,
             schema: required("Schema")?.parse()?,
-            migrates_from: migrates_from.transpose()?.unwrap_or_default(),
+            migrates_from: serde_json::from_str(&required("MigratesFrom")?)?,
             release: cell("ShippedWith"),
             migration: PendingMigration::of(&modules, row),
         })

@@ -75,6 +75,10 @@ async function load(last, signal) {
   const modules = await Promise.all(listing.modules.map(describe));
 
   if (!listing.has_catalog) return { modules, hasCatalog: false };
+  if (listing.catalog_too_old) {
+    const problem = `The pages for the Iceberg catalog are missing: ${listing.catalog_too_old}.`;
+    return { modules, hasCatalog: true, problem };
+  }
   if (last?.lake) return { modules, hasCatalog: true, lake: last.lake };
   if (!listing.has_catalog_pages) return { modules, hasCatalog: true, problem: LEFT_OUT };
 

@@ -8,12 +8,10 @@ const PROBE_MS = 2000;
 const CHECKED_MS = 10_000;
 /** The errors for a missing privilege, and for a position that a restore has removed. */
 const [DENIED, POSITION_GONE] = [5203, 1789];
-/** The error for a table or system table that does not exist. */
-const UNKNOWN_TABLE = 5502;
 /** The error for a database, a catalog or a point in time that does not exist. */
 const UNKNOWN_DATABASE = 1049;
-/** The errors for a column that does not exist, and for what the catalog does not do. */
-const [UNKNOWN_COLUMN, UNSUPPORTED] = [1054, 1235];
+/** The error for what the catalog does not do. */
+const UNSUPPORTED = 1235;
 /** The statuses by which a proxy says that it got no answer from the frontend. */
 const UNANSWERED = [502, 504];
 
@@ -67,9 +65,6 @@ export class Refusal extends Error {
 
 /** @param {unknown} error */
 export const isDenied = (error) => error instanceof Refusal && error.code === DENIED;
-
-/** @param {unknown} error */
-export const isUnknownTable = (error) => error instanceof Refusal && error.code === UNKNOWN_TABLE;
 
 /** @param {unknown} error */
 export const isUnknownDatabase = (error) =>
@@ -325,17 +320,4 @@ export const rows = async (statement, signal) => objects(await read(statement, s
 export async function allRows(query, signal) {
   const settings = [`SET sql_select_limit = ${2n ** 64n - 1n}`];
   return objects(await run(query, { settings, repeatable: true, signal }));
-}
-
-/**
- * Works as {@link rows}, also while the catalog of an earlier release is active.
- * @param {string} statement
- * @param {string} earlier the statement for a catalog that lacks a column of `statement`
- * @param {AbortSignal} signal
- */
-export function rowsOr(statement, earlier, signal) {
-  return rows(statement, signal).catch((error) => {
-    if (error instanceof Refusal && error.code === UNKNOWN_COLUMN) return rows(earlier, signal);
-    throw error;
-  });
 }

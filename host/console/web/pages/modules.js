@@ -7,7 +7,6 @@ import { link } from "../core/route.js";
 import { call, isDenied, objects, read } from "../core/server.js";
 import { text } from "../core/sql.js";
 import { html } from "../core/view.js";
-import { codesInPlan, isRefusal } from "../core/wording.js";
 import { ask, report, warnings } from "../parts/ask.js";
 import {
   badge,
@@ -97,8 +96,7 @@ function check(row) {
 
 /** @param {Result} plan */
 function propertiesIn(plan) {
-  const all = Object.fromEntries(objects(plan).map((row) => [row.Property, row.Value]));
-  return all.VerdictCode ? all : { ...all, ...codesInPlan(all) };
+  return Object.fromEntries(objects(plan).map((row) => [row.Property, row.Value]));
 }
 
 /**
@@ -232,7 +230,7 @@ function activations(history, modules) {
     const isActive = modules.some(
       (one) => idOf(one) === row.To && one.ActiveSinceLsn === row.Lsn && one.Kind,
     );
-    const isRefused = row.OutcomeCode ? row.OutcomeCode === "REFUSED" : isRefusal(row.Outcome);
+    const isRefused = row.OutcomeCode === "REFUSED";
     const parts = [
       row.Time,
       row.User && `by ${row.User}`,

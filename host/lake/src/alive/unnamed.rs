@@ -188,25 +188,6 @@ impl Alive<'_> {
         }
     }
 
-    /// Makes the list for a catalog that has none: the earlier documents of a table in a shared
-    /// folder count as retired.
-    pub async fn list_by_logs(&self) -> HoldList {
-        let mut list = HoldList::default();
-        for (id, table) in (0..).zip(&self.inventory.tables) {
-            let folders = self.owners.of(table);
-            if folders.iter().any(|one| one.is_in(self.warehouse) && self.owners.is_shared(one))
-                && let Ok(last) = self.reader.metadata(&table.document).await
-            {
-                let earlier =
-                    last.replaced().filter_map(|(path, us)| Some((Place::parse(path).ok()?, us)));
-                let retired = earlier.chain([(table.document.clone(), i64::MIN)]).collect();
-                let name = table.name.clone();
-                list.owners.insert(id, OwnerHolds { name, folders, retired, ..Default::default() });
-            }
-        }
-        list
-    }
-
     /// Notes the files of a document's removed snapshots as dead, as far as they lie in the folders
     /// of its table. Returns a file that the store has not delivered.
     async fn bury(

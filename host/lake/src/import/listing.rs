@@ -26,7 +26,6 @@ pub struct Listing {
 
 /// The thing that has a name in an old catalog.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Entry {
     /// An Iceberg table, with the path of its metadata document.
     Table(String),

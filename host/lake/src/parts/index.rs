@@ -138,7 +138,7 @@ impl Index<'_> {
         Ok(())
     }
 
-    /// Fails with [`NeedsAll`] if the catalog refuses, as that of an earlier release does.
+    /// Fails with [`NeedsAll`] if the catalog refuses.
     pub async fn plan(self) -> anyhow::Result<Plan> {
         let rows = match self.read("PLAN").await {
             Err(error) if !is_transient(&error) => bail!(NeedsAll),

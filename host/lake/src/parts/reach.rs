@@ -206,7 +206,9 @@ impl<'a> Examiner<'a> {
         }
         let mut found = BTreeMap::new();
         for folder in folders {
-            let survey = Survey::take(&self.reader, (folder, 0), &heads, &mut |_| Ok(())).await?;
+            let whole = [(folder.clone(), true)];
+            let survey =
+                Survey::take(&self.reader, (folder, 0), &whole, &heads, &mut |_| Ok(())).await?;
             let strays = survey.strays(&inventory.tables, &heads, &owners);
             let mut reaches = !survey.unread.is_empty() || !survey.unlisted.is_empty();
             for stray in &strays {

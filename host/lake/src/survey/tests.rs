@@ -15,7 +15,8 @@ fn strays(lake: &Lake) -> Vec<String> {
     for Table { document, .. } in tables {
         heads.add(document, run(reader.metadata(document)).as_ref().ok());
     }
-    let survey = run(Survey::take(&reader, (&at(""), 1), &heads, &mut |_| Ok(()))).unwrap();
+    let whole = [(at(""), true)];
+    let survey = run(Survey::take(&reader, (&at(""), 1), &whole, &heads, &mut |_| Ok(()))).unwrap();
     let describe = |stray: &Stray<'_>| {
         let numbers = Vec::from_iter(stray.documents.iter().map(|(_, version)| version.number));
         let table = stray.table.map_or("unknown", |table| &table.name);

@@ -67,6 +67,10 @@ impl Cluster for World {
         None
     }
 
+    fn check_catalog(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        std::future::ready(Ok(())).boxed()
+    }
+
     fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, Result<Option<String>>> {
         async { Ok(self.is_copy.then(String::new)) }.boxed()
     }

@@ -26,7 +26,6 @@ use crate::statements::{Reading, cell, is_transient};
 use access::TableAccess;
 use folders::{Bounds, Row};
 
-/// All columns, because older catalogs lack `Sharing`.
 const FOLDERS: &str = "SELECT *, (SELECT COUNT(*) FROM quorate.warehouse_folders) AS Total \
                        FROM quorate.warehouse_folders";
 /// The beginnings of what engines add to the name of a table to mean a part or a state of it.
@@ -72,7 +71,7 @@ struct Paths {
     folders: Option<String>,
 }
 
-/// The columns of a claim that older catalogs lack.
+/// The columns of a claim that only a compaction needs.
 pub struct Details {
     /// The location of the table at the claim.
     pub location: Option<String>,
@@ -95,7 +94,7 @@ impl Merge<'_> {
             Verdict::Later(reason) => return Ok(Outcome::of(Ending::Yielded, reason)),
         };
         lease.check()?;
-        let outcome = self.worker.parts.engines.merge_through(self.task, table).await?;
+        let outcome = self.worker.parts.engines.merge(self.task, table).await?;
         let reason = match self.check().await {
             Ok(Verdict::Fine(_)) => return Ok(outcome),
             Ok(Verdict::Refused(reason)) => bail!(
@@ -130,7 +129,7 @@ impl Merge<'_> {
         let live = || rows.iter().filter(|row| row.is_live_table && row.is_location);
         // The name alone may be that of another table by now.
         let location = self.details.location.as_deref();
-        let is_claimed = |row: &&Row| location.is_none_or(|claimed| claimed == row.url);
+        let is_claimed = |row: &&Row| location == Some(row.url.as_str());
         let own = live().filter(is_claimed).find(|row| row.name == name);
         let document = own.and_then(|own| documents.into_iter().find(|(url, _)| *url == own.url));
         let (Some(own), Some((_, document))) = (own, document) else {

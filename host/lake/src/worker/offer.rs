@@ -10,12 +10,11 @@ use crate::statements::{Reading, is_transient};
 
 /// Time after which an offer is repeated: the cluster may have been restored from a backup.
 const REPEAT_PAUSE: Duration = Duration::from_secs(300);
-/// Time after which a refused offer is repeated: catalogs before release 0.3.0 know no offers.
+/// Time after which a refused offer is repeated.
 const REFUSED_PAUSE: Duration = Duration::from_secs(15);
 
 /// The catalogs for which there is an engine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Offer {
     /// All catalogs but these.
     AllExcept(Vec<String>),

@@ -47,8 +47,11 @@ struct Script {
     wall_clock_us: i64,
     merging: compactions::Merging,
     offer: Option<Offer>,
-    /// `None` for the catalog of an earlier release.
+    /// `None` for a catalog that refuses to read its indexes.
     indexes: Option<Indexes>,
+    is_catalog_too_old: bool,
+    /// A system table that the catalog does not have.
+    lacking: Option<&'static str>,
 }
 
 fn rows(columns: &str, rows: &[String]) -> Rows {
@@ -64,6 +67,9 @@ impl Script {
         self.statements.push(sql.to_owned());
         if let Some(failure) = &self.error {
             return Err(refusal(failure));
+        }
+        if self.lacking.is_some_and(|table| sql.contains(table)) {
+            return Err(refusal(&Failure::of(errors::UNKNOWN_TABLE, "no such table")));
         }
         if sql.contains(self.unanswered.0) && self.unanswered.1 > 0 {
             self.unanswered.1 -= 1;
@@ -146,6 +152,11 @@ impl Cluster for Fake {
         Some(script.position)
     }
 
+    fn check_catalog(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        let too_old = refusal(&Failure::of(errors::OTHER, "too old"));
+        ready(if self.0.lock().is_catalog_too_old { Err(too_old) } else { Ok(()) }).boxed()
+    }
+
     fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
         let taken_after = &mut self.0.lock().taken_after;
         let owner = (*taken_after == Some(0)).then(|| "theirs".to_owned());
@@ -172,7 +183,11 @@ impl Engines for Fake {
         catalog == "lake"
     }
 
-    fn merge<'a>(&'a self, _: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+    fn merge<'a>(
+        &'a self,
+        _: &'a Task,
+        _: TableAccess<'a>,
+    ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
         let merging = &mut self.0.lock().merging;
         merging.merges += 1;
         if merging.hangs {
@@ -248,6 +263,27 @@ async fn nothing_is_deleted_after_a_pause_or_a_freeze_that_follows_the_last_look
         let (script, deleted) = run(lake(), script).await;
         assert_eq!(deleted, []);
         assert_finished(&script, &["'yielded'"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_catalog_that_is_too_old_gets_its_expiries_but_no_cleanup_and_no_compaction() {
+    let script = Script { due: Kind::ALL.to_vec(), is_catalog_too_old: true, ..cleaning() };
+    let (script, deleted) = run(lake(), script).await;
+    assert_eq!(deleted, []);
+    assert_eq!(script.sent("CLAIM").len(), 1);
+    assert_eq!(script.sent("RUN"), ["RUN TASK 0 LEASE 1"]);
+
+    let refusals = script.events.iter().filter(|event| event.starts_with("Refused"));
+    assert_eq!(refusals.count(), 2, "one for each kind: {:?}", script.events);
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_deleted_if_the_catalog_lacks_its_list_of_holds_or_of_folders() {
+    for lacking in ["warehouse_holds", "warehouse_folders"] {
+        let (script, deleted) = run(lake(), Script { lacking: Some(lacking), ..cleaning() }).await;
+        assert_eq!(deleted, []);
+        assert_finished(&script, &["'failed'"]);
     }
 }
 

@@ -70,8 +70,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     Ok(rows.rows())
 }
 
-/// Adds the rows for programs, each with one bare value. They are no further column, because the
-/// program of release 0.5.0 reads only plans with two columns.
+/// Adds the rows for programs, each with one bare value.
 fn add_facts(
     rows: &mut Properties,
     view: &MachineView,

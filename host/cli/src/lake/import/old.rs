@@ -64,7 +64,6 @@ impl From<Listing> for Content {
                     content.others.push((format!("{database}.{name}"), kind));
                     continue;
                 }
-                _ => unreachable!("the program and its library are of one release"),
             };
             if let Some(properties) = listing.databases.remove(&database) {
                 content.namespaces.insert(namespace.clone(), properties);

@@ -26,7 +26,7 @@ use super::{STATEMENT_TIMEOUT, engines, log, other_owner, work};
 use crate::Exit;
 use crate::client::{Client, Connector, Endpoints, call_error};
 use crate::lake::files::Files;
-use crate::lake::remote::{Remote, recovery_us};
+use crate::lake::remote::{Remote, catalog_refusal, recovery_us};
 use crate::signals::StopSignals;
 
 /// Time after which a frontend counts as lost. It reports its LSN every second.
@@ -223,6 +223,10 @@ impl Statements for Frontends {
 impl Cluster for Frontends {
     fn position(&self) -> Option<u64> {
         Some(*self.lsn.lock())
+    }
+
+    fn check_catalog(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        async { catalog_refusal(self).await?.map_or(Ok(()), Err) }.boxed()
     }
 
     fn other_owner<'a>(&'a self, at: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {

@@ -80,16 +80,14 @@ impl File {
         (engine.kind != Kind::None && !is_missing).then_some(engine)
     }
 
-    async fn run(&self, task: &Task, table: Option<TableAccess<'_>>) -> anyhow::Result<Outcome> {
+    async fn run(&self, task: &Task, table: TableAccess<'_>) -> anyhow::Result<Outcome> {
         let engine = self.engine(&task.catalog).context("the engine was removed")?;
         let merge = async {
             match engine.kind {
                 Kind::Trino => trino::merge(&engine, task, &self.cancels).await,
                 Kind::StarRocks => starrocks(&engine, task).await,
                 Kind::Zamboni => {
-                    let both = self.compactor.as_ref().zip(table);
-                    let (compactor, table) =
-                        both.context("the compactor cannot reach the table")?;
+                    let compactor = self.compactor.as_ref().context("the compactor is missing")?;
                     compactor.merge(task, table).await
                 }
                 Kind::Command | Kind::None => command::merge(&engine, task).await,
@@ -117,16 +115,12 @@ impl Engines for File {
         self.engine(&task.catalog).map(|engine| engine.open_folders(task)).unwrap_or_default()
     }
 
-    fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
-        self.run(task, None).boxed()
-    }
-
-    fn merge_through<'a>(
+    fn merge<'a>(
         &'a self,
         task: &'a Task,
         table: TableAccess<'a>,
     ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
-        self.run(task, Some(table)).boxed()
+        self.run(task, table).boxed()
     }
 
     fn offer(&self) -> Option<Offer> {

@@ -27,6 +27,7 @@ use super::{
     RELEASE_TIMEOUT, STATEMENT_TIMEOUT, engines, log, metrics, other_owner, rules, webhooks, work,
 };
 use crate::lake::files::{Files, location};
+use crate::lake::remote::catalog_refusal;
 use crate::lake::routes;
 
 /// The name of the worker as a user.
@@ -187,6 +188,10 @@ impl Statements for Own {
 impl Cluster for Own {
     fn position(&self) -> Option<u64> {
         Some(self.local.applied_lsn())
+    }
+
+    fn check_catalog(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        async { catalog_refusal(self).await?.map_or(Ok(()), Err) }.boxed()
     }
 
     fn other_owner<'a>(&'a self, at: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {

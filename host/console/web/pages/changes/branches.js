@@ -3,7 +3,7 @@
 import { LIVE_MS, useLoad } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
 import { link } from "../../core/route.js";
-import { isUnknownTable, rows } from "../../core/server.js";
+import { rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
@@ -24,11 +24,7 @@ import { ifVersion } from "./pairs.js";
  */
 function branchesOf(catalog, signal) {
   const statement = `SELECT * FROM quorate.branches WHERE \`Catalog\` = ${text(catalog)}`;
-  return rows(statement, signal).catch((error) => {
-    // Catalogs before release 0.3.0 lack the system table.
-    if (isUnknownTable(error)) return [];
-    throw error;
-  });
+  return rows(statement, signal);
 }
 
 /**

@@ -5,7 +5,6 @@ import { useLoad } from "../../core/load.js";
 import { objects, read } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
-import { verdictIn } from "../../core/wording.js";
 import { ask, inform, undoable, warnings } from "../../parts/ask.js";
 import { anchor, badge, button, card, loaded, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
@@ -39,7 +38,6 @@ const namesOf = (row) => [row.Database, row.Name].filter(Boolean);
  */
 function verdictOf(row) {
   if (row.Conflict) return { kind: "conflict", reason: row.Conflict };
-  if (row.Finding === undefined) return verdictIn(row.Rules);
   if (row.Finding === "refusal") return { kind: "refused", reason: row.Rules };
   if (row.Rules === "passed")
     return { kind: "passed", reason: row.Finding === "remark" ? row.Note : "" };

@@ -1,8 +1,8 @@
 // Finds the databases, tables and views that differ between two states of a catalog.
 
-import { allRows, Refusal, rows } from "../../core/server.js";
+import { allRows, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
-import { atMoment, databases } from "../lake/names.js";
+import { atMoment } from "../lake/names.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -26,9 +26,6 @@ export const KINDS = {
   Changed: "info",
 };
 
-/** The error for a statement that the catalog does not know. */
-const SYNTAX = 1064;
-
 /** @param {Side} [side] */
 export const nameOf = (side) => side?.names.slice(1).join(".") ?? "";
 
@@ -44,14 +41,11 @@ async function tablesAt(catalog, where, signal) {
   return found.map((row) => ({ names: [catalog, row.TABLE_SCHEMA, row.TABLE_NAME], row }));
 }
 
-/** @param {Side} side */
-const placeOf = ({ names, row }) => JSON.stringify([names.slice(1), row.TABLE_TYPE]);
-
 /**
- * The id of a table outlasts a rename. A database has none.
+ * The id of a table outlasts a rename.
  * @param {Side} side
  */
-const idOf = (side) => side.row.TABLE_ID ?? placeOf(side);
+const idOf = (side) => side.row.TABLE_ID;
 
 /**
  * @param {Side} [old]
@@ -83,10 +77,7 @@ const pair = (old, fresh) => ({
  */
 export async function pairs(catalogs, signal) {
   const statement = `SHOW CHANGED OBJECTS FROM ${name(catalogs[0])} TO ${name(catalogs[1])}`;
-  const told = await allRows(statement, signal).catch((error) => {
-    if (!(error instanceof Refusal && error.code === SYNTAX)) throw error;
-  });
-  if (!told) return pairsFromLists(catalogs, signal);
+  const told = await allRows(statement, signal);
   const tables = (await Promise.all(catalogs.map((one) => tablesAt(one, "", signal)))).flat();
   const byNames = new Map(tables.map((side) => [JSON.stringify(side.names), side]));
   const sideOf = (/** @type {string[]} */ ...[catalog, namespace, table]) => {
@@ -108,29 +99,6 @@ export async function pairs(catalogs, signal) {
     };
   });
   return all.sort((a, b) => a.name.localeCompare(b.name));
-}
-
-/**
- * Works as {@link pairs} while the catalog of release 0.4.0 is active.
- * @param {string[]} catalogs
- * @param {AbortSignal} signal
- */
-async function pairsFromLists(catalogs, signal) {
-  const objectsAt = async (/** @type {string} */ catalog) => [
-    ...(await databases(catalog, signal)).map((one) => ({ names: [catalog, one], row: {} })),
-    ...(await tablesAt(catalog, "", signal)),
-  ];
-  const [old, fresh] = await Promise.all(catalogs.map(objectsAt));
-  const [byId, byPlace] = [idOf, placeOf].map((key) => new Map(old.map((it) => [key(it), it])));
-  const present = fresh.map((now) => {
-    const [was, holder] = [byId.get(idOf(now)), byPlace.get(placeOf(now))];
-    if (!holder || (was && placeOf(was) === placeOf(now))) return pair(was, now);
-    return { ...pair(holder, now), formerName: nameOf(was) };
-  });
-  const matched = new Set(present.flatMap((one) => one.sides.map((side) => side && idOf(side))));
-  return [...present, ...old.filter((was) => !matched.has(idOf(was))).map((was) => pair(was))]
-    .filter((one) => one.kind)
-    .sort((a, b) => a.name.localeCompare(b.name));
 }
 
 /**
@@ -194,9 +162,9 @@ export async function branchNamed(catalog, branch, signal) {
 
 /**
  * Returns the clause that ties a statement to the version that the page has shown.
- * @param {string} [version] absent with the catalog of release 0.4.0
+ * @param {string} version
  */
-export const ifVersion = (version) => (version ? ` IF VERSION ${text(version)}` : "");
+export const ifVersion = (version) => ` IF VERSION ${text(version)}`;
 
 /**
  * Tells whether a table has lost all rows by its metadata, whose numbers can be estimates.

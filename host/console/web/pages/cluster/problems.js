@@ -1,7 +1,5 @@
 // The problems of a cluster, each with its cure.
 
-import { kindsIn } from "../../core/wording.js";
-
 /** @import { Row } from "../../core/server.js" */
 /** @typedef {{tone: "info" | "warn" | "bad", what: string, cure: string}} Problem */
 
@@ -43,11 +41,10 @@ const CURES = {
   shared_machine: ["info", "One failure stops both. Give each frontend a machine of its own."],
 };
 
-/** @param {Row} row of SHOW FRONTENDS, which an earlier or later release may have sent */
+/** @param {Row} row of SHOW FRONTENDS, which a later release may have sent */
 function kindsOf(row) {
-  if (!row.Problems) return kindsIn(row.ErrMsg);
   /** @type {{kind: string}[]} */
-  const listed = JSON.parse(row.Problems);
+  const listed = JSON.parse(row.Problems || "[]");
   return listed.map(({ kind }) => (kind in CURES ? kind : "unknown"));
 }
 

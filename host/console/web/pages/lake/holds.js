@@ -2,7 +2,7 @@
 
 import { counted } from "../../core/format.js";
 import { useLoad } from "../../core/load.js";
-import { isDenied, isUnknownTable, rows } from "../../core/server.js";
+import { isDenied, rows } from "../../core/server.js";
 import { text } from "../../core/sql.js";
 import { anchor, badge, card, loaded, muted, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
@@ -49,8 +49,7 @@ function holds(names, signal) {
 /** @param {{names?: string[]}} props the table; all pins without one */
 export function Holds({ names = [] }) {
   const state = useLoad(JSON.stringify(names), (signal) => holds(names, signal), REFRESH_MS);
-  // Catalogs before release 0.3.0 lack the system table.
-  if (isUnknownTable(state.error) || isDenied(state.error)) return null;
+  if (isDenied(state.error)) return null;
   const label = (/** @type {Row} */ row) =>
     row.Kind === "BACKUP" && Number(row.Holds) > 1 ? counted(row.Holds, "backup") : row.Name;
   const list = (/** @type {Row[]} */ all) =>

@@ -1,7 +1,7 @@
 // Lists the objects that the user may see.
 
 import { link } from "../../core/route.js";
-import { isUnknownTable, read, rows } from "../../core/server.js";
+import { read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 
 /** The catalog of StarRocks' own tables. All others are Iceberg's. */
@@ -65,15 +65,8 @@ export async function tablesOf(catalog, signal, type) {
  */
 export async function lakeTables(signal, type) {
   const all = "SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names";
-  try {
-    const found = await read(type ? `${all} WHERE \`Type\` = ${text(type)}` : all, signal);
-    return found.rows.map((row) => row.map((part) => part ?? ""));
-  } catch (error) {
-    // Catalogs before release 0.3.0 lack the system table.
-    if (!isUnknownTable(error)) throw error;
-    const lists = (await icebergCatalogs(signal)).map((one) => tablesOf(one, signal, type));
-    return (await Promise.all(lists)).flat();
-  }
+  const found = await read(type ? `${all} WHERE \`Type\` = ${text(type)}` : all, signal);
+  return found.rows.map((row) => row.map((part) => part ?? ""));
 }
 
 /**

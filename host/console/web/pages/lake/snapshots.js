@@ -4,7 +4,7 @@ import { count, millis, rowCount } from "../../core/format.js";
 import { useLoad, useRows } from "../../core/load.js";
 import { may } from "../../core/rights.js";
 import { link } from "../../core/route.js";
-import { isUnsupported, reason, rows, rowsOr } from "../../core/server.js";
+import { isUnsupported, reason, rows } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask, undoable } from "../../parts/ask.js";
@@ -49,8 +49,7 @@ const total = (snapshot) => rowCount(snapshot.total_rows, snapshot.rows_exact);
 export function useSnapshots(names, where = "") {
   const [from, limit] = [select(names, "snapshots"), `LIMIT ${SNAPSHOTS_MAX}`];
   const statement = `${from} ${where} ORDER BY sequence_number DESC, ordinal DESC ${limit}`;
-  const earlier = `${from} ORDER BY lsn DESC, committed_at DESC ${limit}`;
-  return useLoad(statement, (signal) => rowsOr(statement, earlier, signal), REFRESH_MS);
+  return useLoad(statement, (signal) => rows(statement, signal), REFRESH_MS);
 }
 
 /**

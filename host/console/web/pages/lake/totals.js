@@ -5,7 +5,7 @@ import { edits, useLoad } from "../../core/load.js";
 import { samples } from "../../core/pulse.js";
 import { may } from "../../core/rights.js";
 import { link } from "../../core/route.js";
-import { objects, read, rows, rowsOr, session } from "../../core/server.js";
+import { objects, read, rows, session } from "../../core/server.js";
 import { useShared } from "../../core/view.js";
 import { anchor, figures, loaded, notice } from "../../parts/basics.js";
 import { problems } from "../cluster/problems.js";
@@ -36,11 +36,7 @@ for (const source of [edits, session]) {
 async function totals(signal) {
   const start = Date.now();
   if (kept && start < kept.until) return kept;
-  const [sums] = await rowsOr(
-    `SELECT ${COUNTS}, ${SUMS} ${FROM}`,
-    `SELECT ${COUNTS} ${FROM}`,
-    signal,
-  );
+  const [sums] = await rows(`SELECT ${COUNTS}, ${SUMS} ${FROM}`, signal);
   const limit = Math.min(Number(sums.n_advised), ADVISED_MAX);
   const statement = `SELECT * ${FROM} WHERE Advice IS NOT NULL LIMIT ${limit}`;
   const advised = limit > 0 ? await rows(statement, signal) : [];

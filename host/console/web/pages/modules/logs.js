@@ -51,8 +51,7 @@ export function Logs({ query }) {
     html`<input type="search" key="text" placeholder="Filter by text" aria-label="Filter by text"
       value=${typed} onInput=${onText((value) => setQuery("text", value))} />`,
   ];
-  // Frontends before release 0.6.0 give only their names.
-  const frontend = state.data?.[0]?.Address ?? state.data?.[0]?.Frontend;
+  const frontend = state.data?.[0]?.Address;
   const note = [
     frontend ? ["Lines of the frontend ", html`<b>${frontend}</b>`] : "Lines of this frontend",
     " since its start, the newest first. ",

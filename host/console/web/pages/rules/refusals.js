@@ -2,7 +2,7 @@
 
 import { count } from "../../core/format.js";
 import { LIVE_MS, useLoad } from "../../core/load.js";
-import { isUnknownTable, rows } from "../../core/server.js";
+import { rows } from "../../core/server.js";
 import { html, useState } from "../../core/view.js";
 import { button, card, loaded, mono, muted, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
@@ -12,20 +12,8 @@ const [REFUSALS_FIRST, REFUSALS_MAX] = [10, 1000];
 
 export function Refusals() {
   const [limit, setLimit] = useState(REFUSALS_FIRST);
-  const state = useLoad(
-    String(limit),
-    async (signal, /** @type {import("../../core/server.js").Row[] | null | undefined} */ last) => {
-      if (last === null) return null;
-      const statement = `SELECT * FROM quorate.rule_refusals ORDER BY Time DESC LIMIT ${limit + 1}`;
-      return rows(statement, signal).catch((error) => {
-        // Catalogs before release 0.4.0 lack the system table.
-        if (isUnknownTable(error)) return null;
-        throw error;
-      });
-    },
-    2 * LIVE_MS,
-  );
-  if (state.data === null) return null;
+  const statement = `SELECT * FROM quorate.rule_refusals ORDER BY Time DESC LIMIT ${limit + 1}`;
+  const state = useLoad(statement, (signal) => rows(statement, signal), 2 * LIVE_MS);
   const hidden = "To see the reason, you need SELECT on the table.";
   const older = () => setLimit(Math.min(limit * 10, REFUSALS_MAX));
   const list = loaded(state, (all) => [

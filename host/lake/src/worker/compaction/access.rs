@@ -70,7 +70,7 @@ impl TableAccess<'_> {
     }
 
     /// Tells the catalog that the engine does not take this kind of table, so that an alert can
-    /// fire when its files pile up. The catalog of 0.5.0 refuses that, which changes nothing.
+    /// fire when its files pile up.
     pub async fn note_decline(&self) {
         let Task { id, lease, .. } = self.merge.task;
         let sql = format!("NOTE TASK {id} LEASE {lease} DECLINED");

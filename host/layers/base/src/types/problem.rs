@@ -50,7 +50,7 @@ pub enum FrontendProblemKind {
     /// Nothing is deleted by age, because the time has leapt.
     DeletionPaused,
     /// The fsyncs of its log are slow, or one hangs.
-    SlowDisk = 17,
+    SlowDisk,
     /// Entries and snapshots reach it slowly.
     SlowLink,
     /// It stays behind, because entries or a snapshot cannot be sent to it or stored by it.
@@ -61,10 +61,10 @@ pub enum FrontendProblemKind {
     StoreFailed,
     /// Its helper, or the frontend at its former address, belongs to another cluster or to a copy.
     ForeignHelper,
-    /// A kind of a later release, or a text of an earlier one.
-    // Serde needs it last, and its number is released.
+    /// A kind of a later release, or a problem without a kind of its own.
+    // Serde needs it last.
     #[serde(other)]
-    Unknown = 16,
+    Unknown,
 }
 
 impl FrontendProblemKind {
@@ -92,17 +92,16 @@ impl FrontendProblem {
         problems.into_iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join("; ")
     }
 
-    /// Reads the cells `Problems` and `ErrMsg` of a row. Frontends before 0.3.0 lack the first.
-    pub fn from_cells(problems: Option<&str>, message: Option<&str>) -> Vec<Self> {
-        let listed = problems.and_then(|json| serde_json::from_str(json).ok());
-        listed.or_else(|| message.map(super::wording::problems)).unwrap_or_default()
+    /// Reads the cell `Problems` of a row.
+    pub fn from_cell(problems: Option<&str>) -> Vec<Self> {
+        problems.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::FrontendProblem;
-    use super::FrontendProblemKind::{DiskFull, SharedMachine, Unknown};
+    use super::FrontendProblemKind::{DiskFull, Unknown};
 
     #[test]
     fn the_kind_counts_whatever_the_text_says_and_later_kinds_are_problems() {
@@ -110,10 +109,9 @@ mod tests {
         let json = format!(
             r#"[{{"kind":"disk_full","text":"{text}"}},{{"kind":"hot","text":"b","degrees":90}}]"#
         );
-        let found = FrontendProblem::from_cells(Some(&json), Some(text));
+        let found = FrontendProblem::from_cell(Some(&json));
         assert_eq!(found, [DiskFull.of(text), Unknown.of("b")]);
         assert!(!Unknown.is_note());
-        assert_eq!(FrontendProblem::from_cells(None, Some(text)), [SharedMachine.of(text)]);
-        assert_eq!(FrontendProblem::from_cells(None, Some("")), []);
+        assert_eq!(FrontendProblem::from_cell(None), []);
     }
 }

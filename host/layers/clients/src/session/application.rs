@@ -45,6 +45,8 @@ pub struct ActiveModule {
     pub is_beside: bool,
     /// The error that the caller gets for using the module, if any.
     pub refusal: Option<Failure>,
+    /// The reason why the console and Python refuse the module, if it came with too old a release.
+    pub too_old: Option<String>,
 }
 
 /// Returns the names of the types in some shapes, at any depth.

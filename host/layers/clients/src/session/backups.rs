@@ -42,7 +42,7 @@ impl BackupHold {
     /// Maximum length of the reason in the metadata, in bytes.
     const REASON_BYTES_MAX: usize = 1000;
 
-    /// Reads the metadata of an answer. Frontends before release 0.3.0 send none.
+    /// Reads the metadata of an answer.
     pub fn from_metadata(metadata: &MetadataMap) -> Option<Self> {
         if let Some(reason) = metadata.get_bin(Self::MISSING) {
             let reason = reason.to_bytes().ok()?;

@@ -19,6 +19,7 @@ use crate::cluster::membership::initial::{survey, welcome};
 use crate::cluster::membership::peer_access::PeerCaller;
 use crate::cluster::membership::standing;
 use crate::cluster::membership::start_check::start_number_at;
+use crate::cluster::upgrade::{frontend_too_old, is_too_old};
 use crate::cluster::{Cluster, Health, KillConnection, Operations};
 use crate::proto::cluster::cluster_server::{Cluster as Service, ClusterServer};
 use crate::proto::cluster::{
@@ -167,6 +168,7 @@ impl Answering {
         (caller, clock_us): (Option<PeerCaller>, i64),
         is_denied: &mut bool,
     ) -> Result<Response<JoinResponse>, Status> {
+        check_release(&request)?;
         let port = |port: u32| {
             u16::try_from(port)
                 .map_err(|_| Status::invalid_argument(format!("{port} is not a valid port")))
@@ -198,7 +200,7 @@ impl Answering {
             return Err(Status::failed_precondition(reason));
         }
         let level = self.cluster().machine().view().level();
-        if request.newest_level.max(1) < level.0 {
+        if request.newest_level < level.0 {
             return Err(Status::failed_precondition(format!(
                 "the cluster version is {level}, which release {} does not know; install release \
                  {} or a newer one",
@@ -284,6 +286,7 @@ impl Service for Answering {
         let port = u16::try_from(request.edit_log_port)
             .map_err(|_| Status::invalid_argument("edit_log_port is not a valid port"))?;
         let address = Address { host: request.host.clone(), port };
+        check_release(&request)?;
         request.join_token = welcome::token(request.join_nonce);
         self.operations.welcome(&address, &request, false).await?;
         let entered = self.enter(request.clone(), (None, clock_us), &mut is_denied).await;
@@ -427,6 +430,14 @@ impl Service for Answering {
         let content = content.map_err(|failure| Status::unavailable(failure.message))?;
         Ok(Response::new(ReadMarkerResponse { content }))
     }
+}
+
+/// Refuses a frontend that is too old, whether it is new or starts again with its data.
+fn check_release(request: &JoinRequest) -> Result<(), Status> {
+    if is_too_old(&request.version) {
+        return Err(Status::failed_precondition(frontend_too_old("the frontend that joins")));
+    }
+    Ok(())
 }
 
 /// Returns what keeps the receiver of this answer from joining, if anything does.

@@ -22,6 +22,10 @@ const INTERVAL: Duration = Duration::from_millis(250);
 /// Minimum pause between two lines about what waits.
 const LOG_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The oldest release with whose frontends and catalog this one works. Stored data of all releases
+/// opens, and `quorate upgrade` replaces the catalog of any release. The Python package has a copy.
+pub const OLDEST_RELEASE: &str = "0.6.0";
+
 /// The last release that did not record its module in the state.
 const UNMARKED_RELEASE: &str = "0.1.0";
 /// Names and versions of the modules with which that release founded clusters. Their digests depend
@@ -70,6 +74,31 @@ impl fmt::Display for Waiting {
 /// Compares a release with that of this program. Returns `None` if it is no version.
 pub fn compare_release(release: &str) -> Option<Ordering> {
     Some(Version::parse(release).ok()?.cmp(&Version::parse(VERSION).ok()?))
+}
+
+/// Returns whether a release is older than [`OLDEST_RELEASE`]. A text that is no version is not.
+pub fn is_too_old(release: &str) -> bool {
+    let oldest = Version::parse(OLDEST_RELEASE).expect("the constant is a version");
+    Version::parse(release).is_ok_and(|release| release < oldest)
+}
+
+/// Returns the refusal of a frontend that is [too old](is_too_old). `frontend` is its subject.
+pub fn frontend_too_old(frontend: &str) -> String {
+    format!(
+        "{frontend} is older than release {OLDEST_RELEASE}, the oldest with which release \
+         {VERSION} works. Start it with release {VERSION}: see \"Skip a release\" in \
+         docs/operate/upgrade.md"
+    )
+}
+
+/// Returns the refusal of the catalog that came with a release, if that is [too old](is_too_old).
+pub fn catalog_too_old(release: &str) -> Option<String> {
+    is_too_old(release).then(|| {
+        format!(
+            "the catalog of release {release} is active, but release {VERSION} works only with \
+             that of {OLDEST_RELEASE} or later; run `quorate upgrade`"
+        )
+    })
 }
 
 /// Returns the release with whose program a module came, or `None` if somebody else built it.
@@ -180,5 +209,16 @@ pub async fn log_waiting(cluster: Cluster) {
             logged = waiting;
         }
         next_entry(&mut applied, LOG_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_known_releases_before_the_oldest_are_too_old() {
+        assert!(["0.1.0", "0.5.0", "0.5.12"].into_iter().all(is_too_old));
+        assert!(![OLDEST_RELEASE, VERSION, "0.10.0", "1.0.0", ""].into_iter().any(is_too_old));
     }
 }

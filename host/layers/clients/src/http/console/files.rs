@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn only_files_within_the_folder_are_found() {
         assert!(
-            names().any(|name| name == "core/wording.js") && names().all(|it| find(&it).is_some())
+            names().any(|name| name == "core/server.js") && names().all(|it| find(&it).is_some())
         );
         for name in ["../tests/console.test.js", "core/../index.html", "/etc/hosts.txt", "core"] {
             assert!(find(name).is_none(), "{name}");

@@ -30,8 +30,10 @@ pub(super) async fn list(
     let listed = active.iter().filter(|it| it.refusal.is_none() && !lake::is_catalog(it));
     let summary = |module: &ActiveModule| json!({ "name": module.description.name, "digest": module.digest.to_string() });
 
+    let catalog = active.iter().find(|module| lake::is_catalog(module));
     Json(json!({
-        "has_catalog": active.iter().any(lake::is_catalog),
+        "has_catalog": catalog.is_some(),
+        "catalog_too_old": catalog.and_then(|catalog| catalog.too_old.as_deref()),
         "has_catalog_pages": lake::HAS_PAGES,
         "modules": listed.map(summary).collect::<Value>(),
     }))

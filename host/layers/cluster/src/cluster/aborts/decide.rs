@@ -270,12 +270,10 @@ impl Aborts {
         Ok(())
     }
 
+    /// A frontend that knows no aborts may have applied the entry, so it must not count as silent.
     fn too_old(&self, node: NodeId) -> Status {
-        Status::failed_precondition(format!(
-            "frontend {} runs a release before 0.6.0, which knows no aborts; start it with this \
-             release",
-            self.name_of(node)
-        ))
+        let frontend = format!("frontend {}", self.name_of(node));
+        Status::failed_precondition(crate::cluster::upgrade::frontend_too_old(&frontend))
     }
 
     fn name_of(&self, node: NodeId) -> String {

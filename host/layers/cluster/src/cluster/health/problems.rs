@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::cluster::health::status::{Asked, Offset};
+use crate::cluster::upgrade::{frontend_too_old, is_too_old};
 use crate::types::{
     Frontend, FrontendKind, FrontendProblem, FrontendProblemKind as Kind, NodeId, wording,
 };
@@ -93,6 +94,10 @@ pub(in crate::cluster) fn problems(
         Err(problem) => return vec![Kind::Unreachable.of(problem)],
     };
     let mut found = Vec::new();
+    // A member that starts without a helper does not ask to join, so nobody has refused it.
+    if is_too_old(&status.version) {
+        found.push(Kind::Unknown.of(frontend_too_old("it")));
+    }
     if status.is_leaving {
         found.push(Kind::ShuttingDown.of("shutting down"));
     }
@@ -265,6 +270,13 @@ mod tests {
         let mut asked = cluster();
         status(&mut asked, 2).is_leaving = true;
         assert_eq!(told(&asked, 2, &RULES), "shutting down");
+    }
+
+    #[test]
+    fn a_frontend_that_is_too_old_has_a_problem() {
+        let mut asked = cluster();
+        status(&mut asked, 2).version = "0.5.0".to_owned();
+        assert_eq!(told(&asked, 2, &RULES), frontend_too_old("it"));
     }
 
     #[test]
