@@ -365,6 +365,14 @@ fn errors_of_the_parser_are_in_the_table_of_errors() {
 }
 
 #[test]
+fn the_python_package_has_the_oldest_release_of_the_program() {
+    let path = xtask::workspace().join("python/quorate/_releases.py");
+    let text = fs::read_to_string(path).expect("the file can be read");
+    let line = format!("OLDEST_RELEASE = \"{}\"", quorate::cluster::upgrade::OLDEST_RELEASE);
+    assert!(text.lines().any(|found| found == line), "_releases.py must have: {line}");
+}
+
+#[test]
 fn the_bindings_of_the_sdk_are_those_of_the_interface() {
     use xtask::bindings::{head, path, rule_head, rule_path};
     for (path, head) in [(path(), head()), (rule_path(), rule_head())] {

@@ -13,7 +13,7 @@ from quorate._gate import Gate
 from quorate._gate_check import Check
 from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
-from quorate.errors import CONFLICT, SYNTAX, GateFailed, QuorateError
+from quorate.errors import CONFLICT, GateFailed, QuorateError
 from quorate.frontend import ALL_ROWS, Frontend, log
 from quorate.results import MergePlan, Outcome, Rows
 from quorate.warehouse import Warehouse
@@ -89,7 +89,7 @@ class Branch(Warehouse):
     def plan_merge(self) -> MergePlan:
         """Tries the merge with the rules of main, and changes nothing."""
         # A plan without rows would name no version.
-        version = self._row().get("Version")
+        version = self._row()["Version"]
         plan = self._plan(None)
         return replace(plan, version=plan.version or version)
 
@@ -112,15 +112,14 @@ class Branch(Warehouse):
         diff = self._diff(keys or {}, limits or DiffLimits(), checks_files=True)
         encoding = getattr(sys.stdout, "encoding", None) or "utf-8"
         print(str(diff).encode(encoding, "backslashreplace").decode(encoding), flush=True)
-        if diff.version is None:
-            raise GateFailed("the gate needs the catalog of release 0.5.0; run `quorate upgrade`")
+        assert diff.version is not None, "the diff of a branch has its version"
         gate = Gate(check, [may_empty] if isinstance(may_empty, str) else may_empty, allow_warnings)
         version = diff.version
         review = gate.review(diff, self._plan(version))
         reasons = review.objections
-        if review.relies_on_main and not reasons and (plan := self._plan_same_rows(version)):
+        if review.relies_on_main and not reasons:
             version += _versions.SAME_ROWS
-            reasons = list(gate.objections_to_plan(plan))
+            reasons = list(gate.objections_to_plan(self._plan(version)))
         if reasons:
             if more := len(reasons[REASONS_MAX:]):
                 reasons[REASONS_MAX:] = [f"and {more} more"]
@@ -166,14 +165,13 @@ class Branch(Warehouse):
     def _open(self, version: str | None) -> None:
         """Ties this object to the branch that has its name now, and its merge to a version."""
         version = None if version is None else _versions.tidied(version)
-        found = self._row().get("Version")
+        found = self._row()["Version"]
         if version is not None and version.removesuffix(_versions.SAME_ROWS) != found:
             why = f"has version {found}, not {version}; review it again"
             raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
         self._reviewed = version
-        if found is not None:
-            self.pinned_name = self._pinned(found)
-            self.pinned_warehouse = f"{self._clients.name}@{self.pinned_name}"
+        self.pinned_name = self._pinned(found)
+        self.pinned_warehouse = f"{self._clients.name}@{self.pinned_name}"
 
     def _pinned(self, version: str) -> str:
         return f"{self.name}{PIN}{version.partition('.')[0]}"
@@ -185,7 +183,7 @@ class Branch(Warehouse):
     def _row(self) -> dict[str, Any]:
         if (row := self._namesake()) is None:
             raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
-        if self.pinned_name not in (self.name, self._pinned(row.get("Version", ""))):
+        if self.pinned_name not in (self.name, self._pinned(row["Version"])):
             why = "was replaced, perhaps by another run of the job; leave it to that run"
             raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
         return row
@@ -206,23 +204,14 @@ class Branch(Warehouse):
         base = Warehouse(frontend, clients, f"{clients.name}@{first['Position']}")
         lake = Warehouse(frontend, clients, clients.name)
         diff = compare(base, self, keys, limits, lake, only, checks_files, database)
-        diff = replace(diff, version=first.get("Version"))
-        if self._row().get("Version") == diff.version:
+        diff = replace(diff, version=first["Version"])
+        if self._row()["Version"] == diff.version:
             return diff
         problem = "the branch has changed during the diff; stop its writers, and repeat the diff"
         return replace(diff, problems=(*diff.problems, problem))
 
     def _plan(self, version: str | None) -> MergePlan:
         return MergePlan.of(self._in_lake(f"EXPLAIN {self._merging(version)}"))
-
-    def _plan_same_rows(self, version: str) -> MergePlan | None:
-        """Returns None while the catalog of release 0.5.0 is active, which lacks the condition."""
-        try:
-            return self._plan(version + _versions.SAME_ROWS)
-        except QuorateError as error:
-            if error.code != SYNTAX:
-                raise
-        return None
 
     def _merging(self, version: str | None) -> str:
         name = quoting.name(self.pinned_name)

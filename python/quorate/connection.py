@@ -11,19 +11,27 @@ from os import PathLike
 from typing import Any, Self
 from weakref import WeakSet
 
-from quorate import quoting
+from quorate import _releases, quoting
 from quorate._module import Module
 from quorate._module_frontends import Cluster, asked
 from quorate.branch import Branch
 from quorate.clients import Clients, require
 from quorate.diff import Diff, DiffLimits, Keys
-from quorate.errors import ACCESS_DENIED, ALREADY_EXISTS, MAY_HAVE_RUN, QuorateError
-from quorate.frontend import GREETING_SECONDS_MAX, IN_UTC, STATEMENT_SECONDS_MAX, Frontend, parsed
+from quorate.errors import ACCESS_DENIED, ALREADY_EXISTS, MAY_HAVE_RUN, UNSUPPORTED, QuorateError
+from quorate.frontend import (
+    ALL_ROWS,
+    GREETING_SECONDS_MAX,
+    IN_UTC,
+    STATEMENT_SECONDS_MAX,
+    Frontend,
+    parsed,
+)
 from quorate.results import Moment, Outcome, Rows, Tag, moment_text
 from quorate.warehouse import Warehouse
 
 CATALOG = "lake"
 QUICK_SECONDS = 2.0
+VERSION_QUERY = "SELECT current_version() AS Version"
 
 
 class Connection(Warehouse):
@@ -80,16 +88,14 @@ class Connection(Warehouse):
             expire_after = f"{math.ceil(expire_after.total_seconds())}s"
         if expire_after is not None:
             statement += f" PROPERTIES ('expire-after' = {quoting.text(expire_after)})"
-        if self._knows_versions():
-            statement += " RETURNING VERSION"
         try:
-            rows = self._all_rows(statement)
+            rows = self._all_rows(f"{statement} RETURNING VERSION")
         except QuorateError as error:
             if error.code != ALREADY_EXISTS or name not in self.branches():
                 raise
             cure = "open_branch() opens it, and replace=True discards its changes"
             raise QuorateError(f"{error.message}; {cure}", error.code) from None
-        pinned = rows[0]["PinnedName"] if rows else name
+        pinned = rows[0]["PinnedName"]
         return self._open(Branch(self._frontend, self._clients, pinned, with_appends))
 
     def open_branch(
@@ -190,9 +196,8 @@ class Connection(Warehouse):
 
 
 def _time_of(tag: Mapping[str, Any]) -> datetime:
-    """The catalog of release 0.4.0 tells only whole seconds."""
     second = datetime.fromisoformat(f"{tag['Time']}+00:00")
-    return second.replace(microsecond=tag.get("TimeMicros", 0) % 1_000_000)
+    return second.replace(microsecond=tag["TimeMicros"] % 1_000_000)
 
 
 def _as_of(moment: Moment | None) -> str:
@@ -252,12 +257,17 @@ def connect(
 
 
 def _check(frontend: Frontend, catalog: str, seconds: float) -> None:
-    """A wrong login or name fails here, and not in the middle of a job."""
+    """A wrong login or name, or too old a cluster, fails here and not in the middle of a job."""
     try:
-        frontend.run(catalog, "SELECT 1", seconds=seconds)
+        rows = frontend.run(catalog, VERSION_QUERY, ALL_ROWS, seconds=seconds)
     except QuorateError as error:
         # Without the catalog, SET CATALOG goes to a module that refuses it.
         is_refusal = error.code not in (None, ACCESS_DENIED, *MAY_HAVE_RUN)
-        if not is_refusal or catalog != CATALOG or frontend.has_catalog():
+        if not is_refusal or catalog != CATALOG or frontend.modules().get("has_catalog", True):
             raise
         frontend.sets_catalog = False
+        return
+
+    _releases.check_frontend(frontend.url, rows[0]["Version"])
+    if reason := frontend.modules(min(seconds, GREETING_SECONDS_MAX)).get("catalog_too_old"):
+        raise QuorateError(reason, UNSUPPORTED)

@@ -8,7 +8,7 @@ SYNTAX = 1064
 UNSUPPORTED = 1235
 # An unknown outcome or error, a killed statement, and a time limit.
 MAY_HAVE_RUN = (1105, 1317, 3024)
-# The SQLSTATEs with which error 1105 is a certain failure. A frontend before 0.6.0 sends none.
+# The SQLSTATEs with which error 1105 is a certain failure.
 CERTAIN_FAILURES = ((1105, "HY000"), (1105, "08S01"), (1105, "55000"))
 
 

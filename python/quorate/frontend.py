@@ -70,14 +70,14 @@ class Frontend:
         if not is_loopback(self._parts.hostname or ""):
             self._opener.add_handler(request.ProxyHandler())
 
-    def has_catalog(self) -> bool:
-        """Asks whether the catalog is active. It is taken to be if the frontend does not say."""
+    def modules(self, seconds: float = GREETING_SECONDS_MAX) -> dict[str, Any]:
+        """Asks for the facts about the active modules. Has none if the frontend does not say."""
         asked = request.Request(f"{self.url}/api/v1/console/modules", None, self.login.headers())
         try:
-            with self._opener.open(asked, timeout=GREETING_SECONDS_MAX) as response:
-                return bool(json.loads(response.read(ANSWER_BYTES_MAX))["has_catalog"])
-        except OSError, HTTPException, ValueError, LookupError, TypeError:
-            return True
+            with self._opener.open(asked, timeout=seconds) as response:
+                return dict(json.loads(response.read(ANSWER_BYTES_MAX)))
+        except OSError, HTTPException, ValueError, TypeError:
+            return {}
 
     def catalog_url(self, seconds: float = GREETING_SECONDS_MAX) -> str:
         """Asks for the address of Iceberg's REST protocol, which also takes calls of modules."""

@@ -7,7 +7,6 @@ from contextlib import ExitStack
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from quorate import quoting
 from quorate.clients import Clients
 from quorate.errors import QuorateError
 from quorate.frontend import ALL_ROWS, Frontend
@@ -90,11 +89,6 @@ class Warehouse:
     def _all_rows(self, statement: str, *settings: str) -> Rows:
         """Runs a statement whose answer this package reads itself."""
         return self._frontend.run(self.pinned_warehouse, statement, ALL_ROWS, *settings)
-
-    def _knows_versions(self) -> bool:
-        """Tells whether the catalog is that of release 0.5.0 or later."""
-        statement = f"SHOW BRANCHES FROM {quoting.name(self._clients.name)}"
-        return "Version" in self._frontend.run(self._clients.name, statement).columns
 
     def close(self) -> None:
         """Closes the DuckDB connection. Changes nothing in the cluster."""

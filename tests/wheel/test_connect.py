@@ -12,6 +12,7 @@ import pytest
 import quorate
 from commands import SCRIPT, VERB, run
 from quorate import QuorateError, program, quoting
+from quorate.frontend import Frontend
 from services import module_file
 
 PASSWORD = 'it\'s a \\ "secret": é&%'
@@ -204,6 +205,23 @@ def test_a_lost_answer_says_that_the_statement_may_have_run(answer):
     with answering(answer) as url, unknown as failure:
         quorate.connect(url, catalog_url=url)
     assert failure.value.code is None
+
+
+def test_a_frontend_that_is_too_old_is_refused():
+    rows = {"columns": [{"name": "Version"}], "rows": [["3.5.0 quorate-0.5.0"]]}
+    body = json.dumps(rows | {"warnings": [], "warning_codes": []}).encode()
+    refused = pytest.raises(QuorateError, match=r"runs release 0\.5\.0.*upgrade the cluster")
+    with answering(b"HTTP/1.1 200 OK\r\n\r\n" + body) as url, refused as failure:
+        quorate.connect(url, catalog_url=url)
+    assert failure.value.code == 1235
+
+
+def test_a_catalog_that_is_too_old_is_refused(lake, monkeypatch):
+    facts = {"has_catalog": True, "catalog_too_old": "it is too old"}
+    monkeypatch.setattr(Frontend, "modules", lambda *_: facts)
+    with pytest.raises(QuorateError, match="it is too old") as failure:
+        quorate.connect(lake.console)
+    assert failure.value.code == 1235
 
 
 def test_a_certain_failure_is_no_unknown_outcome(lake):

@@ -94,4 +94,4 @@ def _pairing(row: dict[str, Any]) -> Pairing:
         problem=problem,
         changed_in_lake=bool(row["ChangedInMain"]),
     )
-    return Pairing(found, old, new, bool(row["OnlyCompacted"]), bool(row.get("RebasesAppends")))
+    return Pairing(found, old, new, bool(row["OnlyCompacted"]), bool(row["RebasesAppends"]))

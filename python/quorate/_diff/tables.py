@@ -1,12 +1,10 @@
 """Finds the tables and views that differ between two states of a catalog, and compares each."""
 
-from collections.abc import Iterator, Set
-from dataclasses import dataclass, replace
-from typing import Literal
+from collections.abc import Set
+from dataclasses import replace
 
 import pydantic
 from pyiceberg import exceptions
-from pyiceberg.catalog import Catalog
 from pyiceberg.typedef import Identifier
 
 from quorate import quoting
@@ -21,29 +19,6 @@ from quorate.diff import Change, Diff, DiffLimits, Keys, TableDiff
 from quorate.warehouse import Warehouse
 
 GONE = (exceptions.NoSuchTableError, exceptions.NoSuchViewError, exceptions.NoSuchNamespaceError)
-
-
-@dataclass(frozen=True)
-class Listed:
-    """A row of `information_schema.iceberg_tables`."""
-
-    database: str
-    table: str
-    kind: Literal["table", "view"]
-    #: Stays through a rename.
-    id: int
-    change_lsn: int
-
-    @property
-    def name(self) -> str:
-        return f"{self.database}.{self.table}"
-
-    @property
-    def place(self) -> tuple[str, str, str]:
-        return self.database, self.table, self.kind
-
-
-Pair = tuple[TableDiff, Listed | None, Listed | None]
 
 
 def compare(
@@ -62,11 +37,10 @@ def compare(
     `checks_files` asks the store for the size of each new data file. With a `database`, the result
     has only what is in that database, or in one within it.
     """
-    is_told = after._knows_versions()
-    pairs = from_catalog(before, after) if is_told else _from_lists(before, after, lake)
+    pairs = from_catalog(before, after)
     unknown = {*keys, *only} - {pair.found.name for pair in pairs.tables}
     for side in before, after:
-        unknown -= {one.name for one in listed(side).values()} if unknown else set()
+        unknown -= table_names(side) if unknown else set()
     if unknown:
         raise ValueError(f"{min(unknown)!r} is no table on either side; write 'database.table'")
     if database is not None:
@@ -112,88 +86,14 @@ def _of_database(name: Identifier, before: Warehouse, after: Warehouse) -> tuple
     return tuple(one for one in diff_metadata.changes(old, new) if one.name != "location")
 
 
-def _from_lists(before: Warehouse, after: Warehouse, lake: Warehouse | None) -> Pairings:
-    """Pairs the objects of a cluster that still runs the catalog of release 0.4.0."""
-    old, new = listed(before), listed(after)
-    in_lake = old if lake is None else listed(lake)
-    had, has = databases(before), databases(after)
-    pairs = Pairings(created=list(has - had), dropped=list(had - has))
-    hidden = replaced_on(after) if old.keys() - new.keys() else set()
-    for found, was, now in paired(old, new):
-        if any(in_lake.get(one.id) != old[one.id] for one in (was, now) if one and one.id in old):
-            found = replace(found, changed_in_lake=True)
-        if now is None and found.name in hidden:
-            problem = "not compared: you may not see the table that replaces it"
-            found = replace(found, change="replaced", problem=problem)
-        pairs.tables.append(_named(found, (before, was), (after, now)))
-    return pairs
-
-
-def _named(found: TableDiff, *sides: tuple[Warehouse, Listed | None]) -> Pairing:
-    try:
-        old, new = (identifier(side.catalog, one) if one else None for side, one in sides)
-    except (ValueError, exceptions.ForbiddenError, *GONE) as error:
-        return Pairing(replace(found, problem=f"not compared: {error}"), None, None)
-    return Pairing(found, old, new)
-
-
-def listed(state: Warehouse) -> dict[int, Listed]:
+def table_names(state: Warehouse) -> set[str]:
     relation = quoting.name(state.warehouse, "information_schema", "iceberg_tables")
-    columns = "TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, TABLE_ID, CHANGE_LSN"
-    return {
-        row["TABLE_ID"]: Listed(
-            row["TABLE_SCHEMA"],
-            row["TABLE_NAME"],
-            "view" if row["TABLE_TYPE"] == "VIEW" else "table",
-            row["TABLE_ID"],
-            row["CHANGE_LSN"],
-        )
-        for row in state._all_rows(f"SELECT {columns} FROM {relation}")
-    }
-
-
-def replaced_on(state: Warehouse) -> set[str]:
-    """Returns the names that a branch has given to new objects. These get the grants of their names
-    only at the merge, so a reader of the old object would take that for dropped."""
-    changes = state.plan_merge().changes if isinstance(state, Branch) else ()
-    return {f"{one.database}.{one.name}" for one in changes if one.change == "replace"}
+    rows = state._all_rows(f"SELECT TABLE_SCHEMA, TABLE_NAME FROM {relation}")
+    return {f"{row['TABLE_SCHEMA']}.{row['TABLE_NAME']}" for row in rows}
 
 
 def databases(state: Warehouse) -> set[str]:
     return {row["Database"] for row in state._all_rows("SHOW DATABASES")}
-
-
-def paired(old: dict[int, Listed], new: dict[int, Listed]) -> Iterator[Pair]:
-    """Matches an object with the earlier holder of its name, whose readers it gets, or by id."""
-    holders = {one.place: one for one in old.values()}
-    replaced = set()
-    for now in new.values():
-        was = old.get(now.id)
-        holder = holders.get(now.place)
-        if holder is not None and (was is None or was.place != now.place):
-            if was is None:
-                replaced.add(holder.id)
-            yield TableDiff(now.name, now.kind, "replaced", was.name if was else None), holder, now
-        elif was is None:
-            yield TableDiff(now.name, now.kind, "created"), None, now
-        elif was.place != now.place:
-            yield TableDiff(now.name, now.kind, "renamed", was.name), was, now
-        elif was != now:
-            yield TableDiff(now.name, now.kind, "changed"), was, now
-    for was in old.values():
-        if was.id not in new and was.id not in replaced:
-            yield TableDiff(was.name, was.kind, "dropped"), was, None
-
-
-def compared(
-    found: TableDiff,
-    before: tuple[Warehouse, Listed | None],
-    after: tuple[Warehouse, Listed | None],
-    key: tuple[str, ...] | None,
-    limits: DiffLimits,
-) -> TableDiff:
-    """Compares two rows of `listed`."""
-    return _compared(_named(found, before, after), before[0], after[0], key, limits)
 
 
 def _compared(
@@ -230,27 +130,6 @@ def _compared(
     if found.kind == "view" or (pair.is_only_compacted and not is_worth_showing(found)):
         return found
     return with_rows(found, old.table, new.table, key, limits, checks_files)
-
-
-def identifier(catalog: Catalog, one: Listed) -> Identifier:
-    """Returns Iceberg's name. In SQL, the namespaces ["a.b"] and ["a", "b"] have the same one."""
-
-    def below(parent: Identifier) -> Iterator[Identifier]:
-        for child in catalog.list_namespaces(parent):
-            if (name := ".".join(child)) == one.database:
-                yield (*child, one.table)
-            elif one.database.startswith(f"{name}."):
-                yield from below(child)
-
-    if "." not in one.database:
-        return one.database, one.table
-    found = list(below(()))
-    if len(found) > 1:
-        names = catalog.list_views if one.kind == "view" else catalog.list_tables
-        found = [name for name in found if name in names(name[:-1])]
-    if len(found) != 1:
-        raise ValueError(f"{len(found)} namespaces have it under the name {one.database}")
-    return found[0]
 
 
 def is_worth_showing(found: TableDiff) -> bool:

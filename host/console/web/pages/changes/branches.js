@@ -71,7 +71,7 @@ function create(catalog) {
 /**
  * @param {string} catalog
  * @param {string} branch
- * @param {string} [version]
+ * @param {string} version
  */
 function drop(catalog, branch, version) {
   ask({

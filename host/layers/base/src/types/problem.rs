@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 /// One problem of a frontend.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FrontendProblem {
     /// The kind, by which programs decide.
     pub kind: FrontendProblemKind,
@@ -15,7 +14,6 @@ pub struct FrontendProblem {
 /// The kind of a problem. Scripts rely on the names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FrontendProblemKind {
     /// The frontend is registered, and has never started.
     NotJoined,
