@@ -94,9 +94,7 @@ impl Applier {
 
     /// Returns what a module says of a request beside its result, such as that it frees space.
     pub fn notes(&self, request: &Request) -> EvaluationNotes {
-        self.module
-            .evaluate_with_notes(self.read_call(), &SESSION, request, &[], Given::default())
-            .2
+        self.module.evaluate_round(self.read_call(), &SESSION, request, &[], Given::default()).2
     }
 
     /// Sets or removes keys of the module, as the host does.

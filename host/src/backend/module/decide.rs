@@ -387,13 +387,8 @@ impl Services {
                 call
             };
             let given = Given { documents: reading.all.clone(), ..turn.clone() };
-            let (mut result, asked, notes) = active.module.evaluate_with_notes(
-                call(),
-                &session,
-                &request,
-                &reading.passed,
-                given,
-            );
+            let (mut result, asked, notes) =
+                active.module.evaluate_round(call(), &session, &request, &reading.passed, given);
             let mut work = 0;
             if !active.is_beside
                 && let Some(gauge) = &gauge

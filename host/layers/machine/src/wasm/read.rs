@@ -86,43 +86,14 @@ impl Module {
         request: &Request,
         documents: &[Document],
     ) -> Result<Evaluation, ReadError> {
-        self.evaluate_step(call, session, request, documents).map(|(evaluation, _)| evaluation)
-    }
-
-    /// Works as [`evaluate`](Self::evaluate), and also returns the statement that the module has
-    /// named as the follow-up of the request.
-    ///
-    /// # Errors
-    /// As [`evaluate`](Self::evaluate).
-    pub fn evaluate_step(
-        &self,
-        call: ReadCall,
-        session: &ClientSession,
-        request: &Request,
-        documents: &[Document],
-    ) -> Result<(Evaluation, Option<String>), ReadError> {
         let given = Given { documents: documents.to_vec(), ..Given::default() };
-        let (result, asked) = self.evaluate_round(call, session, request, documents, given);
-        result.map(|evaluation| (evaluation, asked.follow_up))
+        self.evaluate_round(call, session, request, documents, given).0
     }
 
-    /// Works as [`evaluate`](Self::evaluate), with the data for the interfaces `parts` and `turns`.
-    /// In `documents`, held ones are empty. Also returns the call's wishes, even if it refuses.
+    /// Makes one call of [`evaluate`](Self::evaluate) with the data for the interfaces `parts` and
+    /// `turns`. In `documents`, held ones are empty. Also returns the call's wishes and what the
+    /// host has learnt about it, even if it refuses.
     pub fn evaluate_round(
-        &self,
-        call: ReadCall,
-        session: &ClientSession,
-        request: &Request,
-        documents: &[Document],
-        given: Given,
-    ) -> (Result<Evaluation, ReadError>, Asked) {
-        let (result, asked, _) = self.evaluate_with_notes(call, session, request, documents, given);
-        (result, asked)
-    }
-
-    /// Works as [`evaluate_round`](Self::evaluate_round), and also returns what the host has
-    /// learnt about the call.
-    pub fn evaluate_with_notes(
         &self,
         call: ReadCall,
         session: &ClientSession,

@@ -160,7 +160,10 @@ fn a_follow_up_belongs_to_one_evaluation_and_needs_the_third_level() {
     let evaluate = |text: &str| {
         let (call, session) =
             (read_call(Arc::new(MapView::of([], 1))), ClientSession { id: 1, database: None });
-        module.evaluate_step(call, &session, &Request::Text(text.to_owned()), &[])
+        let request = Request::Text(text.to_owned());
+        let (result, asked, _) =
+            module.evaluate_round(call, &session, &request, &[], <_>::default());
+        result.map(|evaluation| (evaluation, asked.follow_up))
     };
     assert_eq!(evaluate("XCn"), Ok((Evaluation::Command("n".into()), Some("XCn".to_owned()))));
     assert!(matches!(evaluate("Xf"), Err(ReadError::Failure(_))));

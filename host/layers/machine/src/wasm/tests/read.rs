@@ -188,7 +188,7 @@ fn an_evaluation_is_stateless_only_until_it_reads() {
     let is_stateless = |text: &str| {
         let call = read_call(Arc::new(MapView::default()));
         let request = Request::Text(text.into());
-        module.evaluate_with_notes(call, &session(), &request, &[], <_>::default()).2.is_stateless
+        module.evaluate_round(call, &session(), &request, &[], <_>::default()).2.is_stateless
     };
     assert_eq!(["Cpa1", "ga", "Cpa1", "f"].map(is_stateless), [true, false, true, true]);
 }

@@ -122,7 +122,9 @@ fn module() -> Arc<Module> {
 fn evaluate(module: &Module, text: &str, given: &Given) -> (Result<Evaluation, ReadError>, Asked) {
     let call = read_call(Arc::new(MapView::default()));
     let session = ClientSession { id: 1, database: None };
-    module.evaluate_round(call, &session, &Request::Text(text.to_owned()), &[], given.clone())
+    let request = Request::Text(text.to_owned());
+    let (result, asked, _) = module.evaluate_round(call, &session, &request, &[], given.clone());
+    (result, asked)
 }
 
 fn command(bytes: &'static [u8]) -> Result<Evaluation, ReadError> {

@@ -48,8 +48,7 @@ fn declaring() -> Arc<Module> {
 fn room(module: &Module, text: &str) -> Result<Option<Room>, ()> {
     let call = read_call(Arc::new(MapView::default()));
     let (session, request) = (ClientSession { id: 1, database: None }, Request::Text(text.into()));
-    let (result, _, notes) =
-        module.evaluate_with_notes(call, &session, &request, &[], Given::default());
+    let (result, _, notes) = module.evaluate_round(call, &session, &request, &[], Given::default());
     result.map(|_| notes.room).map_err(drop)
 }
 
