@@ -17,9 +17,11 @@ pub(super) struct Constants {
     variables: BTreeMap<u32, Option<u32>>,
     /// The index from which on all other variables are still zero. `None` after a loop has begun.
     zeros_from: Option<u32>,
-    /// The variables that have got a constant, in this order.
-    assigned: Vec<u32>,
-    /// For each open block, the length of `assigned` at the first branch to its end.
+    /// The number of instructions so far.
+    position: usize,
+    /// The position and the variable of each assignment of a constant, in this order.
+    assignments: Vec<(usize, u32)>,
+    /// For each open block, the position of the first branch to its end.
     first_branches: Vec<Option<usize>>,
     /// The length of each bulk instruction so far, if it is known.
     pub bulk_lengths: Vec<Option<u32>>,
@@ -31,7 +33,8 @@ impl Constants {
             operands: Vec::new(),
             variables: BTreeMap::new(),
             zeros_from: Some(parameters),
-            assigned: Vec::new(),
+            position: 0,
+            assignments: Vec::new(),
             first_branches: vec![None],
             bulk_lengths: Vec::new(),
         }
@@ -43,6 +46,7 @@ impl Constants {
         validator: &FuncValidator<ValidatorResources>,
         operator: &Operator<'_>,
     ) -> wasmparser::Result<()> {
+        self.position += 1;
         // The results of the previous instruction are unknown, unless it has pushed them.
         self.operands.resize(validator.operand_stack_height() as usize, None);
         let last_operand = self.operands.last().copied().flatten();
@@ -56,7 +60,7 @@ impl Constants {
             Operator::LocalSet { local_index } | Operator::LocalTee { local_index } => {
                 self.variables.insert(local_index, last_operand);
                 if last_operand.is_some() {
-                    self.assigned.push(local_index);
+                    self.assignments.push((self.position, local_index));
                 }
             }
             // These pass their operands on.
@@ -72,7 +76,7 @@ impl Constants {
     fn follow_blocks(&mut self, operator: &Operator<'_>) -> wasmparser::Result<()> {
         match operator {
             Operator::Block { .. } => self.first_branches.push(None),
-            Operator::If { .. } => self.first_branches.push(Some(self.assigned.len())),
+            Operator::If { .. } => self.first_branches.push(Some(self.position)),
             Operator::Loop { .. } => {
                 self.variables.clear();
                 self.zeros_from = None;
@@ -108,14 +112,14 @@ impl Constants {
 
     fn branch(&mut self, depth: u32) {
         if let Some(first) = self.first_branches.iter_mut().rev().nth(depth as usize) {
-            first.get_or_insert(self.assigned.len());
+            first.get_or_insert(self.position);
         }
     }
 
     /// Forgets the assignments that a branch to the end of the innermost block skips.
     fn forget_skipped(&mut self) {
-        let Some(&Some(kept)) = self.first_branches.last() else { return };
-        for variable in self.assigned.drain(kept.min(self.assigned.len())..) {
+        let Some(&Some(first_branch)) = self.first_branches.last() else { return };
+        while let Some((_, variable)) = self.assignments.pop_if(|(at, _)| *at > first_branch) {
             self.variables.insert(variable, None);
         }
     }

@@ -51,6 +51,12 @@
     (func (export "skippable-assignment") (local $n i32)
         (block (br_if 0 (global.get $g)) (local.set $n (i32.const 24)))
         (memory.fill (i32.const 0) (i32.const 1) (local.get $n)))
+    (func (export "skipped-after-a-block") (local $n i32) (local $other i32)
+        (local.set $n (i32.add (global.get $g) (i32.const 43)))
+        (block $outer
+            (block (br_if 0 (global.get $g)) (local.set $other (i32.const 1)) (br_if $outer (local.get $n)))
+            (local.set $n (i32.const 0)))
+        (memory.fill (i32.const 0) (i32.const 1) (local.get $n)))
     (func (export "into-a-loop") (local $n i32)
         (local.set $n (i32.const 24))
         (loop (memory.fill (i32.const 0) (i32.const 1) (local.get $n))))

@@ -177,20 +177,17 @@ impl<'a> CountedFunction<'a> {
         }
     }
 
+    /// Pays the length that the instruction really gets. A known constant only spares the check.
     fn pay_length(&mut self, unit_fuel: i64) {
-        if let Some(&Some(length)) = self.bulk_lengths.next() {
-            let units = i64::from(length) * unit_fuel;
-            self.unpaid += units;
-            if units <= CHEAP_BULK_FUEL_MAX {
-                return;
-            }
-        } else {
-            let mut code = self.code.instructions();
-            code.local_tee(self.length_local).local_get(self.fuel_local);
-            code.local_get(self.length_local).i64_extend_i32_u().i64_const(unit_fuel).i64_mul();
-            code.i64_sub().local_set(self.fuel_local);
+        let mut code = self.code.instructions();
+        code.local_tee(self.length_local).local_get(self.fuel_local);
+        code.local_get(self.length_local).i64_extend_i32_u().i64_const(unit_fuel).i64_mul();
+        code.i64_sub().local_set(self.fuel_local);
+
+        let known = self.bulk_lengths.next().copied().flatten();
+        if known.is_none_or(|length| i64::from(length) * unit_fuel > CHEAP_BULK_FUEL_MAX) {
+            self.check();
         }
-        self.check();
     }
 
     fn check(&mut self) {

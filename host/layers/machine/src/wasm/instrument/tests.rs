@@ -13,7 +13,7 @@ const MUCH_FUEL: u64 = 1 << 20;
 /// For each function of `fuel_cases.wat`: its trap, the fuel that is gone after it, and the least
 /// fuel with which it ends that way. The engine of release 0.6.0 gave these numbers, so logs depend
 /// on them. Never change one.
-const GOLDEN: [(&str, Option<Trap>, u64, u64); 22] = [
+const GOLDEN: [(&str, Option<Trap>, u64, u64); 23] = [
     ("branches", None, 123, 113),
     ("calls", None, 6, 7),
     ("numbers", None, 17, 2),
@@ -29,6 +29,7 @@ const GOLDEN: [(&str, Option<Trap>, u64, u64); 22] = [
     ("still-zero", None, 5, 2),
     ("through-variables", None, 64, 2),
     ("skippable-assignment", None, 33, 34),
+    ("skipped-after-a-block", None, 58, 59),
     ("into-a-loop", None, 31, 32),
     ("panic", Some(Trap::UnreachableCodeReached), 4, 4),
     ("division", Some(Trap::IntegerDivisionByZero), 3, 4),
