@@ -178,7 +178,7 @@ impl BreakToken {
 
 impl fmt::Display for BreakToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&hex::encode(self.0))
+        write!(f, "{:016x}", u64::from_be_bytes(self.0))
     }
 }
 
