@@ -84,11 +84,12 @@ pub fn refusal(number: usize, fault: &str) -> io::Error {
 
 /// Returns whether an editor shows a character as itself or as a blank.
 pub fn is_visible(character: char) -> bool {
-    // The standard library escapes all that is not printable, and accents at the start of a text.
-    let is_printable = || format!("a{character}").escape_debug().count() == 2;
-    character.is_ascii_graphic()
-        || character.is_whitespace()
-        || character != char::REPLACEMENT_CHARACTER && is_printable()
+    let has_no_width = matches!(
+        character,
+        '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
+    );
+    let is_damaged = character == char::REPLACEMENT_CHARACTER;
+    character.is_whitespace() || !(character.is_control() || has_no_width || is_damaged)
 }
 
 #[cfg(test)]
