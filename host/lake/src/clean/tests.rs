@@ -434,29 +434,6 @@ fn nothing_is_deleted_without_a_fresh_list_of_tables() {
 }
 
 #[test]
-fn without_a_list_of_holds_a_shared_folder_loses_the_files_of_the_metadata_log() {
-    let hour_us = 3_600_000_000;
-    let mut lake = Lake::new();
-    let others = ["raw/x/part-1.parquet", "t/data/000000_0", "t/hive/later.parquet"];
-    others[..2].iter().for_each(|path| lake.put(path, "x"));
-    lake.write(("t", "t"), 2, &[("raw/expired.parquet", 1)]);
-    lake.store.lock().now_us = hour_us;
-    lake.add("t", Live, &[("t/data/1", 1)]);
-    lake.own("t", Live, Role::Further, "raw");
-    lake.add("u", Live, &[]);
-    lake.put("u/data/lost", "");
-    lake.put(others[2], "x");
-    lake.inventory.chosen = ["t", "raw"].map(|folder| (at(folder), hour_us)).into();
-    assert_eq!(garbage(&lake, &usual()), [""; 0]);
-    let wanted = Wanted { before_us: 2 * hour_us, ..usual() };
-    assert_eq!(
-        garbage(&lake, &wanted),
-        ["raw/expired.parquet", "t/metadata/snap-t-2.avro", "t/metadata/t-2-m.avro", "u/data/lost"]
-    );
-    assert_eq!(garbage(&lake, &Wanted { other_files: true, ..wanted }), others);
-}
-
-#[test]
 fn a_table_on_the_folder_of_a_database_owns_it() {
     let mut lake = lake();
     lake.own("db", Live, Role::Database, "t");

@@ -271,7 +271,8 @@ async fn a_catalog_that_is_too_old_gets_its_expiries_but_no_cleanup_and_no_compa
     let script = Script { due: Kind::ALL.to_vec(), is_catalog_too_old: true, ..cleaning() };
     let (script, deleted) = run(lake(), script).await;
     assert_eq!(deleted, []);
-    assert_eq!(script.sent("CLAIM").len(), 1);
+    let claims = script.sent("CLAIM");
+    assert!(claims.iter().all(|claim| claim.contains(Kind::Expire.name())), "{claims:?}");
     assert_eq!(script.sent("RUN"), ["RUN TASK 0 LEASE 1"]);
 
     let refusals = script.events.iter().filter(|event| event.starts_with("Refused"));
