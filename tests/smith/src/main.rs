@@ -63,12 +63,14 @@ fn config(random: &mut SplitMix, imports: Vec<u8>) -> Config {
         disallow_traps: random.below(2) == 0,
         allow_start_export: random.below(8) == 0,
         simd_enabled: random.below(3) != 0,
+        compact_imports_enabled: false,
         gc_enabled: false,
         exceptions_enabled: false,
         memory64_enabled: false,
         relaxed_simd_enabled: false,
         tail_call_enabled: false,
         threads_enabled: false,
+        wide_arithmetic_enabled: false,
         ..Config::default()
     }
 }

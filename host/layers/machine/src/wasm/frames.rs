@@ -24,7 +24,7 @@ const INTERPRETER_LINK_BYTES: u32 = 16;
 const ARM_PROLOGUE_MAX: usize = 12;
 
 /// Returns the most native stack that the code of `file` can use before a counter ends it, or
-/// `None` if a frame cannot be read. `weights` has the functions of each core module.
+/// `None` if the code lacks a function. `weights` has the functions of each core module.
 pub(super) fn stack_needed(
     component: &Component,
     file: &[u8],
@@ -38,7 +38,7 @@ pub(super) fn stack_needed(
         // The worst chain of calls repeats the function with the most bytes for its weight.
         let mut worst_chain = 0;
         for weight in functions {
-            let frame = u64::from(frames.next()??);
+            let frame = u64::from(frames.next()?);
             largest_frame = largest_frame.max(frame);
             if let Some(weight) = weight {
                 worst_chain = worst_chain.max(frame * u64::from(limit.calls_of(*weight) + 1));
@@ -56,7 +56,7 @@ pub(super) fn stack_needed(
 }
 
 /// Returns the size of each function's frame in bytes, in the order of the file.
-fn sizes(component: &Component) -> impl Iterator<Item = Option<u32>> {
+fn sizes(component: &Component) -> impl Iterator<Item = u32> {
     let read = if component.engine().is_pulley() {
         interpreter_frame
     } else if cfg!(target_arch = "x86_64") {
@@ -65,7 +65,8 @@ fn sizes(component: &Component) -> impl Iterator<Item = Option<u32>> {
         arm_frame
     };
     let text = component.text();
-    component.functions().map(move |function| read(text.get(function.offset..)?))
+    // A function that calls nothing and keeps all values in registers does not check the stack.
+    component.functions().map(move |function| read(&text[function.offset..]).unwrap_or(0))
 }
 
 /// Returns the position of each core instance's module in the file. It is `None` once a module has

@@ -4,13 +4,13 @@
 //! not on the release of the engine or on the architecture. [`function`] has the rule for fuel.
 //!
 //! All core modules of a component share one [`Fuel`](super::fuel::Fuel) with the host, which must
-//! read it also after a trap. A component cannot export a global. So the counter lies in the data of
-//! the store, and the added code reaches it by the engine's [`INTRINSICS`], which the compiler
+//! read it also after a trap. A component cannot export a global. So the counter lies in the data
+//! of the store, and the added code reaches it by the engine's [`INTRINSICS`], which the compiler
 //! turns into a plain load and store.
 //!
-//! The intrinsics can write anywhere in the process, so the module's own code must never reach them.
-//! They take the first indexes, and each index of the file moves behind them. That is why only a
-//! [`ValidFile`] is rewritten: an index that is out of range could come to name an addition.
+//! The intrinsics can write anywhere in the process, so the module's own code must never reach
+//! them. They take the first indexes, and each index of the file moves behind them. That is why
+//! only a [`ValidFile`] is rewritten: an index that is out of range could come to name an addition.
 
 mod component;
 mod constants;

@@ -1,9 +1,9 @@
 //! Finds long computations that the optimiser would move into a loop.
 //!
-//! The optimiser computes a value where it is first needed. For counted code, it moves nothing
-//! out of a loop again. So a value that the code computes once before a loop, and pays once, is computed in
-//! each round. Code with such a long computation is compiled without optimisation, which changes no
-//! outcome. So this search may err towards finding too much.
+//! The optimiser computes a value where it is first needed. In counted code, it moves nothing out
+//! of a loop again. So a value that the code computes once before a loop, and pays once, is
+//! computed in each round. Code with such a long computation is compiled without optimisation,
+//! which changes no outcome. So this search may err towards finding too much.
 
 use std::collections::BTreeMap;
 

@@ -98,7 +98,8 @@ impl<'a> CountedFunction<'a> {
         };
 
         function.load();
-        // A branch to the function's own label ends the inner block, and so passes the way out.
+        // A return, or a branch to the function's own label, ends the inner block, and so passes
+        // the one way out.
         function.code.instructions().block(BlockType::Empty).block(results);
         function.check();
         if let Some(depth) = depth {
@@ -116,7 +117,10 @@ impl<'a> CountedFunction<'a> {
     ) {
         self.unpaid += i64::from((self.instruction_fuel)(operator));
         match operator {
-            Operator::Return => self.leave(),
+            Operator::Return => {
+                self.pay();
+                self.code.instructions().br(self.open_blocks - 1);
+            }
             Operator::Unreachable => self.store(),
             _ if is_call(operator) || leaves_memory => self.store(),
             Operator::Loop { .. }
@@ -155,18 +159,15 @@ impl<'a> CountedFunction<'a> {
 
     /// Adds both ways out. The last `end` of the file has closed the inner block.
     pub fn finish(mut self) -> Function {
-        self.leave();
-        let mut code = self.code.instructions();
-        code.return_().end();
-        code.call(COUNTER_ADDRESS).i64_const(Fuel::EXHAUSTED).call(STORE).unreachable().end();
-        self.code
-    }
-
-    fn leave(&mut self) {
         if let Some(depth) = self.depth {
             depth.leave(&mut self.code.instructions());
         }
         self.store();
+
+        let mut code = self.code.instructions();
+        code.return_().end();
+        code.call(COUNTER_ADDRESS).i64_const(Fuel::EXHAUSTED).call(STORE).unreachable().end();
+        self.code
     }
 
     fn pay(&mut self) {

@@ -90,8 +90,7 @@ fn each_way_to_name_a_function_still_reaches_the_modules_own() {
     // The indexes 0 to 2 are those that the intrinsics take.
     let module = r#"(module
         (type $number (func (result i64)))
-        (table $filled 1 (ref $number) (ref.func 0))
-        (table $active 2 funcref) (elem (table $active) (i32.const 0) func 1)
+        (table $active 3 funcref (ref.func 0)) (elem (table $active) (i32.const 0) func 1)
         (elem $passive funcref (ref.func 2))
         (global $reference (ref $number) (ref.func 0)) (global $started (mut i64) (i64.const 0))
         (func (type $number) (i64.const 1)) (func (type $number) (i64.const 10))
@@ -101,7 +100,7 @@ fn each_way_to_name_a_function_still_reaches_the_modules_own() {
             (table.init $active $passive (i32.const 1) (i32.const 0) (i32.const 1))
             (call 2) (call_ref $number (ref.func 1)) i64.add
             (call_ref $number (global.get $reference)) i64.add
-            (call_indirect $filled (type $number) (i32.const 0)) i64.add
+            (call_indirect $active (type $number) (i32.const 2)) i64.add
             (call_indirect $active (type $number) (i32.const 0)) i64.add
             (call_indirect $active (type $number) (i32.const 1)) i64.add
             (global.get $started) i64.add))"#;
@@ -119,7 +118,7 @@ fn a_file_cannot_name_what_is_added_to_it() {
         ("(core module (func (global.set 0 (i64.const 0))))", "unknown global"),
         ("(core module (func (local.set 0 (i64.const 0))))", "unknown local"),
         ("(core module (func (br 1)))", "unknown label"),
-        ("(core func (canon lower (func 0)))", "unknown component function"),
+        ("(core func (canon lower (func 0)))", "unknown function"),
         (
             &format!("(core module {import} (func)) (core instance (instantiate 0))"),
             "missing module",
