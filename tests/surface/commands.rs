@@ -49,6 +49,9 @@ fn entries(help: &str) -> Vec<(String, String)> {
     for line in help.lines().filter(|line| !line.trim().is_empty()) {
         if !line.starts_with(' ') {
             heading = line;
+        } else if !line.starts_with("  ") {
+            // The title of a group of commands.
+            continue;
         } else if !line.starts_with(CONTINUATION) {
             found.push((heading.to_owned(), line.trim().to_owned()));
         } else if let Some((_, entry)) = found.last_mut() {
