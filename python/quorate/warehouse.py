@@ -69,7 +69,8 @@ class Warehouse:
 
         # The statement has not run: either this state is gone, or the catalog is that of release
         # 0.6.0, which would take its own name for main. An escape can spell that name too.
-        if (name in statement or "\\" in statement) and self._opens(self.pinned_warehouse):
+        may_name_main = re.search(rf"(?<!\w){re.escape(name)}(?![\w@])|\\", statement)
+        if may_name_main and self._opens(self.pinned_warehouse):
             raise QuorateError(
                 f"the cluster's catalog is too old to let {name} mean {self.warehouse}; run "
                 f"quorate upgrade, or write the statement without the name {name} and backslashes"

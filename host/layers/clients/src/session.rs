@@ -89,6 +89,7 @@ pub(crate) use permission::{require, while_permitted};
 pub use prepared::Description;
 use prepared::Prepared;
 pub(crate) use prepared::unknown as unknown_statement;
+use quorate_sql::AliasedCatalog;
 use quorate_wire::{Failure, Place, SessionChange, Value, errors};
 pub use relations::relations;
 pub use request::{Call, Request, SentKey, json_text};
@@ -359,7 +360,7 @@ impl Session {
     /// Sets `@@catalog` to the current catalog.
     fn store_catalog(&mut self) {
         let place = Place::parse(self.database.as_deref().unwrap_or_default());
-        let catalog = place.catalog_name().into();
+        let catalog = AliasedCatalog::parse(place.catalog_name()).catalog.into();
         self.store("catalog", catalog);
     }
 

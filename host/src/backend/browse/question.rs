@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use quorate_sql::{
-    CatalogStatement, DataType, DatabaseName, ObjectName, Show, ShowFilter, catalog_statement,
+    AliasedCatalog, CatalogStatement, DataType, DatabaseName, ObjectName, Show, ShowFilter,
+    catalog_statement,
 };
 use quorate_wire::{
     Column, DEFAULT_CATALOG, Description, Failure, Place, Relation, RelationColumn, Reply,
@@ -68,7 +69,13 @@ impl Question {
             _ => return None,
         };
         let place = Place::parse(place.unwrap_or_default());
-        let catalog = catalog.or_else(|| place.catalog.map(str::to_owned));
+        let current = place.catalog.map(AliasedCatalog::parse);
+        let catalog = match current {
+            Some(current) if catalog.is_none() || catalog.as_deref() == current.alias => {
+                Some(current.catalog.to_owned())
+            }
+            _ => catalog,
+        };
         let catalog = catalog.filter(|name| !name.eq_ignore_ascii_case(DEFAULT_CATALOG));
         let database = database.or_else(|| place.database.map(str::to_owned));
         Some(Self { kind, catalog, database, is_full, filter })

@@ -492,6 +492,7 @@ async fn the_current_catalog_is_that_of_the_current_database() {
         ("SET CATALOG x", "x"),
         ("SET catalog = 'y'", "y"),
         ("set session CATALOG = z", "z"),
+        ("SET CATALOG `lake=lake@dev`", "lake@dev"),
         ("SET catalog = DEFAULT", "default_catalog"),
     ] {
         session.execute(sql).await.unwrap();

@@ -99,6 +99,21 @@ fn typed(name: &str, column_type: ColumnType) -> RelationColumn {
     RelationColumn::constrainable(name, column_type)
 }
 
+fn add_relations_of_the_lake(
+    rows: &mut BTreeMap<String, Vec<Vec<Value>>>,
+    relations: &mut Vec<Relation>,
+) {
+    for (schema, name) in [("shop", "orders$snapshots"), ("information_schema", "tables")] {
+        let name = RelationName { catalog: Some("lake".into()), ..RelationName::new(schema, name) };
+        rows.insert(name.to_string(), vec![vec![Value::from(name.to_string().as_str())]]);
+        relations.push(Relation { name, columns: vec![column("from")] });
+    }
+    let name = RelationName::new("information_schema", "tables");
+    let name = RelationName { catalog: Some("lake@dev".into()), ..name };
+    rows.insert(name.to_string(), vec![vec![Value::from("lake@dev")]]);
+    relations.push(Relation { name, columns: vec![column("TABLE_CATALOG")] });
+}
+
 fn fake() -> Arc<Fake> {
     let text = |values: &[&str]| values.iter().map(|v| Value::from(*v)).collect::<Vec<_>>();
     let contents = [
@@ -192,15 +207,7 @@ fn fake() -> Arc<Fake> {
         rows.insert(format!("{schema}.{name}"), content);
         relations.push(Relation { name: RelationName::new(schema, name), columns });
     }
-    for (schema, name) in [("shop", "orders$snapshots"), ("information_schema", "tables")] {
-        let name = RelationName { catalog: Some("lake".into()), ..RelationName::new(schema, name) };
-        rows.insert(name.to_string(), vec![text(&[&name.to_string()])]);
-        relations.push(Relation { name, columns: vec![column("from")] });
-    }
-    let name = RelationName::new("information_schema", "tables");
-    let name = RelationName { catalog: Some("lake@dev".into()), ..name };
-    rows.insert(name.to_string(), vec![text(&["lake@dev"])]);
-    relations.push(Relation { name, columns: vec![column("TABLE_CATALOG")] });
+    add_relations_of_the_lake(&mut rows, &mut relations);
     Arc::new(Fake { relations, rows, scans: Mutex::default(), pages: Mutex::default() })
 }
 

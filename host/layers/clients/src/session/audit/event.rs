@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
+use quorate_sql::AliasedCatalog;
 use quorate_wire::Place;
 
 use super::AuditFormat;
@@ -116,7 +117,7 @@ impl AuditEvent {
             ("Client", Field::Text(&self.client)),
             ("User", Field::Text(&self.user)),
             ("AuthorizedUser", Field::Text(&self.account)),
-            ("Catalog", Field::Text(place.catalog_name())),
+            ("Catalog", Field::Text(AliasedCatalog::parse(place.catalog_name()).catalog)),
             ("Db", Field::Text(place.database.unwrap_or_default())),
             ("State", Field::Text(self.state())),
             ("ErrorCode", Field::Text(&error)),
