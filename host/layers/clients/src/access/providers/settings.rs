@@ -139,7 +139,7 @@ impl<'a> Settings<'a> {
     fn check_names(self) -> Result<()> {
         for name in self.0.0.keys().map(String::as_str) {
             ensure!(
-                name == SECRET || PUBLIC_INTEGRATION_PROPERTIES.iter().any(|known| *known == name),
+                name == SECRET || PUBLIC_INTEGRATION_PROPERTIES.contains(&name),
                 "there is no property '{name}'; there are {SECRET}, {}",
                 PUBLIC_INTEGRATION_PROPERTIES.join(", ")
             );
