@@ -275,7 +275,7 @@ fn plan(
     let pipes_concatenate = scope.has_sql_mode("PIPES_AS_CONCAT");
     let mut parsed = parse::query(sql, pipes_concatenate)?;
     if let Some(alias) = scope.catalog_alias() {
-        alias::resolve_in_conditions(&mut parsed.query, alias, scope.place().catalog_name());
+        alias::resolve_in_conditions(&mut parsed.query, alias)?;
     }
     let tables = tables::Tables::of(&parsed.query, scope, &**relations)?;
     let outputs = shape::outputs(&parsed, scope, &tables);

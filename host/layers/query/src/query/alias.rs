@@ -5,20 +5,26 @@
 
 use std::ops::ControlFlow;
 
+use quorate_wire::Failure;
 use sqlparser::ast::{BinaryOperator, Expr, InTarget, Query, Value, visit_expressions_mut};
 
 /// The columns of information_schema that have the name of a catalog.
 const CATALOG_COLUMNS: [&str; 2] = ["TABLE_CATALOG", "CATALOG_NAME"];
 
-/// Puts `catalog` in the place of each text `alias` with which such a column is compared.
-pub(super) fn resolve_in_conditions(query: &mut Query, alias: &str, catalog: &str) {
+/// Finds the name that the rows of the session's catalog have. Only the module knows it, because
+/// the session may spell it otherwise, as in `lake@v1,2~4711`.
+const OWN_NAME: &str = "SELECT TABLE_CATALOG FROM information_schema.tables LIMIT 1";
+
+/// Puts that name in the place of each text `alias` with which such a column is compared.
+pub(super) fn resolve_in_conditions(query: &mut Query, alias: &str) -> Result<(), Failure> {
+    let own_name = Expr::Subquery(super::parse::query(OWN_NAME, false)?.query.into());
     let resolve = |operand: &mut Expr| {
         if let Expr::Value(literal) = operand
             && let Value::SingleQuotedString(text) | Value::DoubleQuotedString(text) =
-                &mut literal.value
+                &literal.value
             && text == alias
         {
-            catalog.clone_into(text);
+            *operand = own_name.clone();
         }
     };
     let _ = visit_expressions_mut(query, |condition| {
@@ -36,6 +42,7 @@ pub(super) fn resolve_in_conditions(query: &mut Query, alias: &str, catalog: &st
         }
         ControlFlow::<()>::Continue(())
     });
+    Ok(())
 }
 
 fn is_catalog_column(expression: &Expr) -> bool {
