@@ -85,8 +85,8 @@ pub fn refusal(number: usize, fault: &str) -> io::Error {
 /// Returns whether an editor shows a character as itself or as a blank.
 pub fn is_visible(character: char) -> bool {
     let has_no_width = matches!(
-        character,
-        '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
+        u32::from(character),
+        0xad | 0x200b | 0x200e | 0x200f | 0x202a..=0x202e | 0x2060..=0x206f | 0xfeff
     );
     let is_damaged = character == char::REPLACEMENT_CHARACTER;
     character.is_whitespace() || !(character.is_control() || has_no_width || is_damaged)
