@@ -13,7 +13,9 @@ pub async fn password(user: &str) -> Result<Option<String>, Exit> {
     }
     let question = format!("Password for {user}: ");
     let typed = tokio::task::spawn_blocking(move || rpassword::prompt_password(question)).await?;
-    let typed = typed.context("cannot read the password")?;
+    // After Ctrl-D, the cursor is still on the line of the question.
+    let typed =
+        typed.inspect_err(|_| super::table::print_error("")).context("cannot read the password")?;
     // The library puts this character in the place of invalid bytes.
     if typed.contains(char::REPLACEMENT_CHARACTER) {
         return Err(anyhow!("the password is not valid UTF-8; set the terminal to UTF-8").into());
