@@ -3,8 +3,8 @@
 use anyhow::ensure;
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
-    Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement, SetValue, Token,
-    TokenKind, catalog_statement, host_statement, tokens,
+    AliasedCatalog, Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement,
+    SetValue, Token, TokenKind, catalog_statement, host_statement, tokens,
 };
 
 use super::commands;
@@ -175,13 +175,18 @@ impl Place {
     /// Notes the effect of a statement that has succeeded. A dropped place is left, because all
     /// later requests would fail there.
     pub fn follow(&mut self, text: &str) {
-        let catalog = self.catalog.as_deref().unwrap_or(DEFAULT_CATALOG);
-        let is_here = |name: &str| name.eq_ignore_ascii_case(catalog);
+        let current = AliasedCatalog::parse(self.catalog.as_deref().unwrap_or(DEFAULT_CATALOG));
+        // After ``SET CATALOG `lake=lake@dev` ``, the name `lake` must not lead to main.
+        let is_alias = |name: &str| current.alias == Some(name);
+        let is_here = |name: &str| name.eq_ignore_ascii_case(current.catalog) || is_alias(name);
         match catalog_statement(text) {
             Ok(CatalogStatement::Use(name)) => {
-                self.catalog = name.catalog.or(self.catalog.take());
+                if name.catalog.as_deref().is_some_and(|catalog| !is_alias(catalog)) {
+                    self.catalog = name.catalog;
+                }
                 self.database = Some(name.name);
             }
+            Ok(CatalogStatement::SetCatalog(name)) if is_alias(&name) => self.database = None,
             Ok(CatalogStatement::SetCatalog(name)) => {
                 *self = Self { catalog: Some(name), database: None };
             }
@@ -267,6 +272,12 @@ mod tests {
             ("USE shop", "lake.shop"),
             ("USE sea.fish", "sea.fish"),
             ("DROP CATALOG sea", ""),
+            ("SET CATALOG `lake=lake@dev`", "lake=lake@dev.information_schema"),
+            ("USE lake.shop", "lake=lake@dev.shop"),
+            ("SET CATALOG lake", "lake=lake@dev.information_schema"),
+            ("USE shop", "lake=lake@dev.shop"),
+            ("DROP DATABASE lake.shop", "lake=lake@dev.information_schema"),
+            ("SET CATALOG `lake@main`", "lake@main.information_schema"),
         ] {
             place.follow(statement);
             assert_eq!(place.database(), wanted, "{statement}");
