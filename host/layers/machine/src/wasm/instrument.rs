@@ -17,6 +17,8 @@ mod constants;
 mod core_module;
 mod function;
 
+use std::collections::BTreeMap;
+
 use wasmparser::{
     CompositeInnerType, FuncType, FuncValidator, FunctionBody, Operator, Parser, Payload,
     ValidPayload, Validator, ValidatorResources,
@@ -83,6 +85,7 @@ impl<'a> ValidFile<'a> {
         let mut modules = Vec::new();
         // The types of the current core module as the file has them.
         let mut types = Vec::new();
+        let mut constant_globals = BTreeMap::new();
         for payload in Parser::new(0).parse_all(bytes) {
             let payload = payload?;
             let valid = validator.payload(&payload)?;
@@ -90,6 +93,15 @@ impl<'a> ValidFile<'a> {
                 Payload::ModuleSection { .. } => {
                     modules.push(Vec::new());
                     types.clear();
+                    constant_globals.clear();
+                }
+                Payload::GlobalSection(globals) => {
+                    // The imported globals come first.
+                    let count = validator.types(0).map_or(0, |known| known.global_count());
+                    for (index, global) in (count.saturating_sub(globals.count())..).zip(globals) {
+                        constant_globals
+                            .extend(constants::of_global(&global?).map(|it| (index, it)));
+                    }
                 }
                 Payload::TypeSection(groups) => {
                     for group in groups {
@@ -107,7 +119,13 @@ impl<'a> ValidFile<'a> {
                 wasmtime::bail!("a function has no type, or is not inside of a component");
             };
             let validator = function.into_validator(Default::default());
-            functions.push(FunctionFacts::new(validator, &body, type_index, own_type)?);
+            functions.push(FunctionFacts::new(
+                validator,
+                &body,
+                type_index,
+                own_type,
+                &constant_globals,
+            )?);
         }
         Ok(Self { bytes, modules })
     }
@@ -141,11 +159,12 @@ impl FunctionFacts {
         body: &FunctionBody<'_>,
         type_index: u32,
         own_type: &FuncType,
+        constant_globals: &BTreeMap<u32, u32>,
     ) -> wasmtime::Result<Self> {
         validator.read_locals(&mut body.get_binary_reader())?;
         let parameters = own_type.params().len() as u32;
         let mut depth = Measuring::new(parameters);
-        let mut constants = Constants::new(parameters);
+        let mut constants = Constants::new(parameters, constant_globals);
 
         let mut operators = body.get_operators_reader()?;
         while !operators.eof() {

@@ -6,12 +6,27 @@
 
 use std::collections::BTreeMap;
 
-use wasmparser::{FuncValidator, Operator, ValidatorResources};
+use wasmparser::{
+    FuncValidator, Global, Operator, ValType, ValidatorResources, WasmModuleResources,
+};
 
 use super::function::bulk_fuel;
 
+/// Returns the value of a global that can never have another.
+pub(super) fn of_global(global: &Global<'_>) -> Option<u32> {
+    let mut initialiser = global.init_expr.get_operators_reader();
+    match (initialiser.read(), initialiser.read()) {
+        (Ok(Operator::I32Const { value }), Ok(Operator::End)) if !global.ty.mutable => {
+            Some(value.cast_unsigned())
+        }
+        _ => None,
+    }
+}
+
 /// The flow of constants through one function.
-pub(super) struct Constants {
+pub(super) struct Constants<'a> {
+    /// The globals that are constants, by their index.
+    globals: &'a BTreeMap<u32, u32>,
     operands: Vec<Option<u32>>,
     /// The variables that were assigned since the last loop began.
     variables: BTreeMap<u32, Option<u32>>,
@@ -27,9 +42,10 @@ pub(super) struct Constants {
     pub bulk_lengths: Vec<Option<u32>>,
 }
 
-impl Constants {
-    pub fn new(parameters: u32) -> Self {
+impl<'a> Constants<'a> {
+    pub fn new(parameters: u32, globals: &'a BTreeMap<u32, u32>) -> Self {
         Self {
+            globals,
             operands: Vec::new(),
             variables: BTreeMap::new(),
             zeros_from: Some(parameters),
@@ -62,6 +78,20 @@ impl Constants {
                 if last_operand.is_some() {
                     self.assignments.push((self.position, local_index));
                 }
+            }
+            Operator::GlobalGet { global_index } => {
+                self.operands.push(self.globals.get(&global_index).copied());
+            }
+            Operator::TableSize { table } => {
+                let table = validator.resources().table_at(table);
+                let fixed = table.filter(|table| table.maximum == Some(table.initial));
+                self.operands.push(fixed.and_then(|table| table.initial.try_into().ok()));
+            }
+            Operator::RefIsNull => {
+                let tested = validator.get_operand_type(0).flatten();
+                let is_never_null = matches!(tested, Some(ValType::Ref(it)) if !it.is_nullable());
+                self.operands.pop();
+                self.operands.push(is_never_null.then_some(0));
             }
             // These pass their operands on.
             Operator::Block { .. } | Operator::If { .. } | Operator::BrIf { .. } => {}

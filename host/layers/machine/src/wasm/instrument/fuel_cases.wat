@@ -2,6 +2,7 @@
 (module
     (type $none (func))
     (memory 1 4) (table 4 40 funcref) (global $g (mut i32) (i32.const 0))
+    (global $eight i32 (i32.const 8))
     (data $bytes "0123456789") (elem $functions func $leaf $leaf) (elem (i32.const 0) $leaf)
     (func $leaf)
     (func $pair (result i32 i64) (i32.const 1) (i64.const 2) (br_if 0 (global.get $g)))
@@ -44,6 +45,9 @@
     (func (export "cheap") (memory.fill (i32.const 0) (i32.const 1) (i32.const 128)))
     (func (export "not-cheap") (memory.fill (i32.const 0) (i32.const 1) (i32.const 129)))
     (func (export "still-zero") (local $n i32) (memory.fill (i32.const 0) (i32.const 1) (local.get $n)))
+    (func (export "constant-global") (memory.fill (i32.const 0) (i32.const 1) (global.get $eight)))
+    (func (export "never-null") (drop (memory.grow (ref.is_null (ref.func $leaf)))))
+    (func (export "growing-table") (memory.fill (i32.const 0) (i32.const 1) (table.size)))
     (func (export "through-variables") (local $a i32) (local $b i32)
         (local.set $a (i32.const 24)) (local.set $b (local.get $a))
         (block (br_if 0 (i32.eqz (local.get $b))) (memory.copy (i32.const 0) (i32.const 50) (local.get $b)))

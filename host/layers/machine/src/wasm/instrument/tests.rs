@@ -13,7 +13,7 @@ const MUCH_FUEL: u64 = 1 << 20;
 /// For each function of `fuel_cases.wat`: its trap, the fuel that is gone after it, and the least
 /// fuel with which it ends that way. The engine of release 0.6.0 gave these numbers, so logs depend
 /// on them. Never change one.
-const GOLDEN: [(&str, Option<Trap>, u64, u64); 23] = [
+const GOLDEN: [(&str, Option<Trap>, u64, u64); 26] = [
     ("branches", None, 123, 113),
     ("calls", None, 6, 7),
     ("numbers", None, 17, 2),
@@ -27,6 +27,9 @@ const GOLDEN: [(&str, Option<Trap>, u64, u64); 23] = [
     ("cheap", None, 133, 2),
     ("not-cheap", None, 134, 135),
     ("still-zero", None, 5, 2),
+    ("constant-global", None, 13, 2),
+    ("never-null", None, 4, 2),
+    ("growing-table", None, 9, 10),
     ("through-variables", None, 64, 2),
     ("skippable-assignment", None, 33, 34),
     ("skipped-after-a-block", None, 58, 59),
