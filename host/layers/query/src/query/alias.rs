@@ -17,7 +17,7 @@ const OWN_NAME: &str = "SELECT TABLE_CATALOG FROM information_schema.tables LIMI
 
 /// Puts that name in the place of each text `alias` with which such a column is compared.
 pub(super) fn resolve_in_conditions(query: &mut Query, alias: &str) -> Result<(), Failure> {
-    let own_name = Expr::Subquery(super::parse::query(OWN_NAME, false)?.query.into());
+    let own_name = Expr::Subquery(super::parse::query(OWN_NAME, false)?.query);
     let resolve = |operand: &mut Expr| {
         if let Expr::Value(literal) = operand
             && let Value::SingleQuotedString(text) | Value::DoubleQuotedString(text) =
