@@ -234,7 +234,7 @@ step("a task runs, and Maintenance lists its result", async () => {
 
 step("Maintenance and a table say why files are kept", () => showsHolds(cluster, tab));
 step("Changes says why a webhook waits", () => showsWebhooks(cluster, tab));
-step("the menu has Branches and Rules, and old addresses lead there", () => hasMenu(tab));
+step("the menu has Branches and Rules", () => hasMenu(tab));
 step("a compaction, a rule and a tag are named in Changes", () => readsChanges(cluster, tab));
 step("the search finds columns, and says when it reads a part", () => findsColumns(tab));
 

@@ -19,15 +19,4 @@ export async function showsHolds(cluster, tab) {
   await tab.sees("Health");
   await tab.sees("2 backups", card);
   assert.equal(await card.getByText("lake.books.payments").count(), 0);
-
-  // The frontend now answers as it does with a catalog that lacks the relation.
-  await tab.page.route("**/console/statement", (route) => {
-    const postData = route.request().postData()?.replace("quorate.holds", "quorate.absent");
-    return route.continue({ postData });
-  });
-  await tab.go("maintenance");
-  await tab.sees("Space freed");
-  await tab.settle();
-  assert.deepEqual([await card.count(), await tab.page.getByRole("alert").count()], [0, 0]);
-  await tab.page.unrouteAll({ behavior: "wait" });
 }

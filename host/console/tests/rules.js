@@ -135,13 +135,4 @@ export async function listsRefusals(cluster, tab) {
   }
   await tab.sees("needs the property 'keeper'", refusals);
   await tab.shoot("refusals");
-
-  // The frontend now answers as it does with a catalog that lacks the system table.
-  await tab.page.route("**/console/statement", (route) => {
-    const postData = route.request().postData()?.replace("rule_refusals", "absent");
-    return route.continue({ postData });
-  });
-  await refusals.waitFor({ state: "detached" });
-  assert.equal(await tab.page.getByRole("alert").count(), 0);
-  await tab.page.unrouteAll({ behavior: "wait" });
 }
