@@ -12,6 +12,7 @@ let tab;
 
 const DUCKDB = `
 import duckdb, sys
+duckdb.sql("SET enable_progress_bar = false")
 uri, warehouse, script = sys.argv[1:]
 duckdb.sql(f"ATTACH '{warehouse}' AS lake (TYPE iceberg, ENDPOINT '{uri}', AUTHORIZATION_TYPE 'none')")
 print(*duckdb.execute(f"USE lake.shop; {script}").fetchone())`;

@@ -437,7 +437,10 @@ step("the lines for PyIceberg and DuckDB read the table", async () => {
   const lines = async (/** @type {string} */ engine) =>
     (await tab.lines(engine)).replace(/(?<=["'])TOKEN/, `${token}`);
   assert.equal(await python("-c", `${await lines("PyIceberg")}\nprint(table.scan().count())`), "3");
-  const count = "import duckdb, sys; print(len(duckdb.sql(sys.argv[1]).fetchall()))";
+  const count = `
+import duckdb, sys
+duckdb.sql("SET enable_progress_bar = false")
+print(len(duckdb.sql(sys.argv[1]).fetchall()))`;
   assert.equal(await python("-c", count, await lines("DuckDB")), "3");
 });
 
