@@ -11,12 +11,10 @@ use anyhow::{Context, bail, ensure};
 use clap::builder::RangedI64ValueParser;
 use clap::{Args, Subcommand};
 use quorate::security::issue::{Issued, authority, secret};
-use quorate::security::{CA, NODE, SECRET};
+use quorate::security::{CA, CA_KEY, NODE, SECRET};
 
 use super::{Exit, table};
 
-/// The file with the key of the CA, which no frontend needs.
-const CA_KEY: &str = "ca.key";
 /// Rights of folders, of private files and of others.
 const FOLDER_MODE: u32 = 0o700;
 const PRIVATE_MODE: u32 = 0o600;

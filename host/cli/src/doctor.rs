@@ -1,6 +1,7 @@
 //! `quorate doctor`: checks a frontend and its machine, before a start or while it runs.
 
 mod production;
+mod refused;
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -19,7 +20,7 @@ use quorate_wire::contract::offers_lake;
 use quorate_wire::errors;
 use serde_json::json;
 
-use super::client::{Client, call_error, result_set, rows};
+use super::client::{Client, call_error, local, result_set, rows};
 use super::edition::{self, HAS_LAKE};
 use super::login::LoginArguments;
 use super::{Exit, exit, first_module, start, table};
@@ -114,7 +115,9 @@ async fn findings(
         let text = "no frontend runs here; to compare clocks and ask the cluster, name one with --endpoints";
         needless.push(Verdict::Skipped.of("cluster", text));
     } else {
-        let connector = arguments.login.connector().await?;
+        let addresses: Vec<_> = endpoints.iter().map(String::as_str).collect();
+        let login = local::complete(&arguments.login, &addresses, vec![config.settings().clone()]);
+        let connector = login.await.connector().await?;
         for address in &endpoints {
             let asked = async {
                 let mut client = connector.connect(address).await.map_err(|exit| exit.error)?;
@@ -139,6 +142,7 @@ async fn findings(
             }
         }
     }
+    found.extend(refused::check(&arguments.start, config, answering.clone()).await);
     let is_of_cluster = arguments.start.joins() || !endpoints.is_empty();
     needless.extend(production::check(config, is_of_cluster, answering).await);
     if warehouses.is_empty() && has_lake.unwrap_or_else(|| expects_lake(&arguments.start, config)) {

@@ -47,6 +47,9 @@ pub struct LoginArguments {
     /// key is beside it (NAME.key); implies TLS
     #[arg(long, global = true, value_name = "FILE", help_heading = "Login")]
     pub cert_file: Option<PathBuf>,
+    /// The file in which a frontend of this machine keeps the first password of root.
+    #[arg(skip)]
+    pub root_password_file: Option<PathBuf>,
 }
 
 /// The credentials that a command sends. There is no `Debug`, so that they cannot be logged.
@@ -95,6 +98,15 @@ impl LoginArguments {
             return Ok(Credentials::Token(token.trim().to_owned()));
         }
         let user = self.user.clone().unwrap_or_else(|| ROOT.to_owned());
+        if let Some(file) = &self.root_password_file
+            && user == ROOT
+            && self.password_file.is_none()
+            && self.cert_file.is_none()
+            && password.is_none()
+        {
+            let password = first_line(file).map_err(Exit::usage)?;
+            return Ok(Credentials::Password { user, password });
+        }
         let password = match (&self.password_file, password) {
             (Some(file), _) => first_line(file).map_err(Exit::usage)?,
             (None, Some(password)) => password,

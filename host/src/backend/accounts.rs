@@ -17,7 +17,7 @@ use quorate_wire::{Column, ColumnType, Failure, Reply, Value, Warning, errors};
 use super::{Services, blocking};
 use crate::access::{new_api_token, verifier};
 use crate::session::{Answer, StatementContext};
-use crate::state_machine::{Accounts, NEVER_GRANTED, system_bits};
+use crate::state_machine::{Accounts, NEVER_GRANTED, ROOT_USER, system_bits};
 use crate::types::{
     AccountCommand, AccountName, Caller, GranteeName, HostCommand, RoleNames, Verifier, format_time,
 };
@@ -98,6 +98,7 @@ impl Services {
             }
             other => command(other)?,
         };
+        self.check_stays_closed(&command)?;
         let view = self.cluster.machine().view();
         let warnings = [no_password, no_effect].map(|warn| warn(&command, view.accounts()));
         drop(view);
@@ -105,6 +106,21 @@ impl Services {
         let lsn = self.cluster.run(&context.caller, command, context.deadline).await?;
         let warnings = warnings.into_iter().flatten().collect();
         Ok(Answer::new(Reply { warnings, ..Reply::done() }, lsn.0))
+    }
+
+    /// Refuses to take the password from `root`. `apply` cannot do that, because `insecure` is a
+    /// setting of this frontend.
+    fn check_stays_closed(&self, command: &AccountCommand) -> Result<(), Failure> {
+        if let AccountCommand::SetVerifier { name, verifier, .. } = command
+            && verifier.is_empty()
+            && !self.cluster.config().get().is_insecure()
+            && self.cluster.machine().view().accounts().find_user(name) == Some(ROOT_USER)
+        {
+            let message = "root needs a password: without one, every client would have all \
+                           privileges. Only a frontend with insecure = true permits that";
+            return Err(Failure::of(errors::INVALID_REQUEST, message));
+        }
+        Ok(())
     }
 
     /// Returns the data by which a password is checked. That takes some milliseconds.

@@ -270,6 +270,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     let settings = Settings {
         sessions_max: config.qe_max_connection,
         trusted: config.trusted.clone(),
+        is_insecure: config.is_insecure(),
         memory,
         version: MYSQL_VERSION.to_owned(),
         current_version: format!("{STARROCKS_VERSION} quorate-{VERSION}"),

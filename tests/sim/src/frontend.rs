@@ -416,6 +416,7 @@ fn configuration(dice: &Dice, initial_members: &str) -> Config {
     let absent_seconds = if initial_members.is_empty() { 0 } else { ABSENT_SECONDS };
     let number = |range: RangeInclusive<u64>| dice.within(&range).to_string();
     let settings = [
+        ("insecure", "true".to_owned()),
         ("bind_address", "127.0.0.1".to_owned()),
         ("frontend_address", "127.0.0.1".to_owned()),
         ("initial_members", initial_members.to_owned()),

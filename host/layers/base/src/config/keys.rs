@@ -114,14 +114,10 @@ pub const KEYS: &[Key] = &[
     running(Flag, "console_rows", "true", "whether the console may read the files of tables"),
     start(Flag, "public_metrics", "false", "whether /metrics answers clients that are not trusted"),
     start(Int, "stop_delay_seconds", "", "time in which a stop is not ready and still serves"),
-    start(Text, "tls_dir", "", "directory with certificates and keys for TLS; empty: no TLS"),
+    start(Flag, "insecure", "false", "whether root may lack a password, and ports may lack TLS"),
+    start(Text, "tls_dir", "", "directory with your own certificates and keys; empty: generated"),
     start(Text, "tls", "", "TLS: off, prefer or require; for one port: http_port=prefer"),
-    start(
-        Text,
-        "root_password_file",
-        "",
-        "file with the first password of root; unused afterwards",
-    ),
+    start(Text, "root_password_file", "", "file with the first password of root; empty: generated"),
     start(Int, "login_token_seconds", "3600", "lifetime of tokens that engines get for a password"),
     running(
         Int,

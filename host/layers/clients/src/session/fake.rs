@@ -89,6 +89,7 @@ impl Fake {
         let settings = Settings {
             sessions_max,
             trusted: Trusted::new(trusted, Vec::new()),
+            is_insecure: true,
             memory: query::Memory::of_frontend(256 << 20),
             version: "8.0.33".to_owned(),
             current_version: "0.1.0 test".to_owned(),

@@ -216,6 +216,11 @@ impl MachineView {
         self.published.registry.join_nonces.get(&node).copied()
     }
 
+    /// Returns the hash of the token with which a frontend may join, until it has done so.
+    pub fn join_token_hash(&self, node: NodeId) -> Option<[u8; 32]> {
+        self.published.registry.join_tokens.get(&node).map(|token| token.sha256)
+    }
+
     /// Returns the migration of the default module's store, if one is under way.
     pub fn migration(&self) -> Option<&Migration> {
         self.published.registry.default.migration.as_ref()

@@ -301,7 +301,7 @@ mod tests {
     async fn a_password_gives_a_token_and_a_token_gives_no_new_one() {
         let (fake, sessions) = Fake::sessions(1);
         fake.close(&[]);
-        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None };
+        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None, is_exposed: false };
         let ask = async |header: &str| {
             let header = (axum::http::header::AUTHORIZATION, header.parse().unwrap());
             token(&sessions, &peer, &HeaderMap::from_iter([header])).await
