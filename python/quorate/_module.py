@@ -46,12 +46,14 @@ class Module:
         token: str | Callable[[], str] | None = None,
         ca_file: str | PathLike[str] | None = None,
         cert_file: str | PathLike[str] | None = None,
+        insecure: bool = False,
     ) -> None:
         """For a program that cannot reach the console: each `url` is that of a `rest_port`.
 
         The other arguments are those of `connect`. Nothing is sent before the first call.
         """
-        self._begin(Cluster.of(url, user, password, token, ca_file, cert_file), name)
+        cluster = Cluster.of(url, user, password, token, ca_file, cert_file, insecure=insecure)
+        self._begin(cluster, name)
 
     @classmethod
     def _of(cls, cluster: Cluster, name: str) -> Module:

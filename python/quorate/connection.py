@@ -25,6 +25,7 @@ from quorate.frontend import (
     STATEMENT_SECONDS_MAX,
     Frontend,
     parsed,
+    refuse_exposed,
 )
 from quorate.results import Moment, Outcome, Rows, Tag, moment_text
 from quorate.warehouse import Warehouse
@@ -215,6 +216,7 @@ def connect(
     cert_file: str | PathLike[str] | None = None,
     catalog_url: str | None = None,
     properties: Mapping[str, str] | None = None,
+    insecure: bool = False,
 ) -> Connection:
     """Connects to a cluster. `url` is the address of the console, as in "https://fe1:8030".
 
@@ -225,14 +227,17 @@ def connect(
     key lies beside it. `ca_file` has the CA of the cluster, unless this machine trusts it.
     Without a login, the variable QUORATE_TOKEN counts, over TLS or on this machine. `token` can be
     a function, which a `module` asks again whenever the cluster has refused its last token.
+    A password or token goes to another machine only over TLS, unless `insecure` is true.
 
     The cluster tells the address of its `rest_port`; `catalog_url` replaces that.
     PyIceberg also gets the `properties`, such as "s3.access-key-id".
     """
-    cluster = Cluster.of(url, user, password, token, ca_file, cert_file)
+    cluster = Cluster.of(url, user, password, token, ca_file, cert_file, insecure=insecure)
     if cluster.new_token:
         cluster = replace(cluster, login=replace(cluster.login, token=asked(cluster.new_token)))
     uri = None if catalog_url is None else parsed(catalog_url).geturl()
+    if uri and cluster.login.has_secret and not insecure:
+        refuse_exposed([uri])
 
     failures: list[QuorateError] = []
     # Of several frontends, each gets a short time first, so that a hung one delays little.
