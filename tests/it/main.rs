@@ -25,6 +25,7 @@ mod causes;
 mod claims;
 mod cleanup;
 mod clocks;
+mod closed;
 mod commands;
 mod compiling;
 mod component;

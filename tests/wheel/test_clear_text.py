@@ -1,5 +1,6 @@
 """The clients send no secret to another machine without TLS."""
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -36,4 +37,5 @@ def test_typescript_needs_insecure_for_a_token_in_clear_text() -> None:
           connect({{ ...options, ...more }}).close();
         }}
     """
-    subprocess.run(["node", "--input-type=module", "--eval", script], check=True)
+    node = os.environ["QUORATE_NODE"]
+    subprocess.run([node, "--input-type=module", "--eval", script], check=True)

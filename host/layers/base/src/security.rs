@@ -82,8 +82,8 @@ const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// The remedy if a frontend that joins cannot trust its helper.
-const UNPROVEN_HELPER: &str = "check that join.secret or the join token is of the helper's cluster. \
-                               If that has certificates of an operator, set tls_dir here too";
+const UNPROVEN_HELPER: &str = "check that join.secret or the join token is of the helper's \
+                               cluster. If that has certificates of an operator, set tls_dir too";
 
 /// Returns the addresses of the other frontends.
 pub type PeerList = dyn Fn() -> Vec<Address> + Send + Sync;
@@ -127,7 +127,7 @@ pub struct TlsStatus {
 }
 
 impl Tls {
-    /// Reads the files in `tls_dir`, and the CA in the data directory. Without any, no port has TLS.
+    /// Reads the files in `tls_dir`, and the CA in `meta_dir`. Without any, no port has TLS.
     ///
     /// # Errors
     /// If a file cannot be used, or a port requires TLS and its files are missing.
