@@ -42,7 +42,7 @@ struct Folder {
 #[derive(Subcommand)]
 #[expect(clippy::enum_variant_names, reason = "clap makes the names of the commands from these")]
 enum Verb {
-    /// Make the CA of a cluster: ca.crt for everybody, and ca.key, which only these commands need
+    /// Make the CA of a cluster: ca.crt for everybody, and ca.key, which issues certificates
     CreateCa {
         #[command(flatten)]
         folder: Folder,
@@ -105,8 +105,8 @@ fn create_ca(dir: &Path, name: &str, days: u32) -> anyhow::Result<Done> {
     let Issued { certificate, key } = authority(name, days)?;
     let files = [(CA, certificate, PUBLIC_MODE), (CA_KEY, key, PRIVATE_MODE)];
     let next = format!(
-        "quorate cert create-node --dir {} HOST, for each frontend; keep {CA_KEY} where no \
-         frontend runs",
+        "quorate cert create-node --dir {} HOST, for each frontend, or give each frontend both \
+         files (docs/operate/secure.md); whoever has {CA_KEY} can log in as anybody",
         dir.display()
     );
     Ok((write_all(dir, files)?, next))
