@@ -125,6 +125,7 @@ async fn findings(
                 answering.get_or_insert_with(|| client.clone());
                 if !is_listed {
                     found.extend(frontends(&mut client).await?);
+                    found.extend(logins(&mut client).await?);
                     if warehouses.is_empty() {
                         let listed = listed_warehouses(&mut client).await?;
                         has_lake = Some(listed.is_some());
@@ -245,6 +246,17 @@ async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
         ]);
     }
     Ok(problems)
+}
+
+/// Returns a warning for each user or group whose login `quorate upgrade` will change.
+async fn logins(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
+    let shown = rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
+    let level = shown.rows.iter().find_map(|row| table::cell(&shown, row, "Level")?.parse().ok());
+    let level = level.map_or(quorate::types::Level::FIRST, quorate::types::Level);
+
+    let effects = crate::upgrade::accounts::effects(client, level).await;
+    let warning = |effect| Verdict::Warning.of("logins", format!("at `quorate upgrade`, {effect}"));
+    Ok(effects.into_iter().map(warning).collect())
 }
 
 /// Returns the warehouses of the cluster, or `None` if no module has a table of them.

@@ -105,9 +105,12 @@ impl Snapshot {
         }
         for (name, read) in STORED.into_iter().filter(|(name, _)| is_named(name)) {
             let state = view.clone();
+            // A worker of maintenance checks the release of the catalog.
+            let is_for_worker =
+                name == "modules" && view.accounts().may(&caller, SystemPrivilege::Maintain);
             let rows = match &allowed {
-                Ok(()) => Ok(blocking(health.cluster(), move || read(&state)).await?),
-                Err(refusal) => Err(refusal.clone()),
+                Err(refusal) if !is_for_worker => Err(refusal.clone()),
+                _ => Ok(blocking(health.cluster(), move || read(&state)).await?),
             };
             host.push(HostRelation { name: RelationName::new(HOST_DATABASE, name), rows });
         }

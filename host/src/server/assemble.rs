@@ -277,6 +277,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         last_connection,
         generation: identity.generation,
         audit: parts.audit,
+        shows_arguments: config.logs.shows_arguments,
     };
     let replicated = cluster.machine().clone();
     let sessions = Sessions::new(backend, logins, settings, move || replicated.view().settings());

@@ -169,6 +169,7 @@ pub const KEYS: &[Key] = &[
     start(Int, "sys_log_roll_num", "8", "number of old files of fe.log to keep"),
     start(Int, "audit_log_roll_num", "8", "number of old files of fe.audit.log to keep"),
     start(Flag, "audit_log_json_format", "false", "whether the lines of fe.audit.log are JSON"),
+    start(Flag, "log_arguments", "false", "whether audit log and process list show all values"),
     start(Text, "pid_dir", "", "directory of fe.pid, which has the process id; empty: no file"),
     running(Long, "snapshot_log_bytes", "268435456", "bytes of log after which to take a snapshot"),
     running(Long, "snapshot_log_entries", "500000", "log entries after which to take a snapshot"),

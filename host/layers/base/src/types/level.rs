@@ -108,6 +108,12 @@ pub enum Feature {
     KeyFloors,
     /// Many calls of a service in one command.
     Batches,
+    /// No empty password logs in, and a password with a slow hash has no fast one beside it.
+    StrictPasswords,
+    /// An external group counts only for the identity provider that it was mapped for.
+    GroupsOfProviders,
+    /// The privileges `BACKUP` and `MAINTAIN`, and no way from `IMPERSONATE` to an administrator.
+    NarrowPrivileges,
     /// A command may be tried again if earlier ones have used up the fuel or room of its entry.
     FullEntryRefusal,
     /// A call that ends in a trap of the processor pays all the fuel that it was granted.
@@ -126,6 +132,9 @@ impl Feature {
             Self::IdentityProviders | Self::ConnectionLimits | Self::MoreSettings => Level::FIFTH,
             Self::ActingForUsers => Level::SIXTH,
             Self::Timekeeping => Level::SEVENTH,
+            Self::StrictPasswords | Self::GroupsOfProviders | Self::NarrowPrivileges => {
+                Level::TENTH
+            }
             Self::RowLayouts
             | Self::DepthCounter
             | Self::RenewedAcknowledgements

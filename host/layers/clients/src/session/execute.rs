@@ -1,5 +1,6 @@
 //! Executes a statement: the session answers it, or asks the backend, and records the result.
 
+use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
 use quorate_sql::limits::TEXT_BYTES_MAX;
@@ -13,6 +14,7 @@ use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, 
 use crate::contract::ContractStatement;
 use crate::query::{Held, Zone, size};
 use crate::session::diagnostics::shortened;
+use crate::session::outline::outline;
 use crate::session::running::{Effect, Running};
 use crate::session::trace::{Trace, of_statement};
 use crate::session::{Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed};
@@ -36,7 +38,7 @@ pub(super) struct Ended<'a> {
     pub error: u16,
     pub rows: u64,
     pub is_query: bool,
-    /// The text without passwords.
+    /// The text without secrets.
     pub statement: &'a str,
 }
 
@@ -127,7 +129,7 @@ impl Session {
         let (mut keeps_warnings, mut is_query) = (false, false);
         // A text that is too long is refused before anything reads it.
         let shown = match sql.len() {
-            ..=TEXT_BYTES_MAX => redacted(sql),
+            ..=TEXT_BYTES_MAX => self.shown(sql),
             length => format!("a statement of {length} bytes").into(),
         };
         let result = match self.refresh_user().and_then(|()| self.parse(sql)) {
@@ -163,7 +165,13 @@ impl Session {
                 is_query = matches!(statement, Statement::Select(..));
                 let closes =
                     matches!(&statement, Statement::Account(it) if self.identity.closes(it));
+                let changes_password = matches!(
+                    &statement, Statement::Account(it) if self.identity.changes_password(it)
+                );
                 let reply = self.ask(statement, &shown).await;
+                if changes_password && reply.is_ok() {
+                    self.identity.follow_password(&self.sessions.logins().accounts());
+                }
                 if closes && reply.is_ok() {
                     self.identity.know_password();
                 }
@@ -215,6 +223,11 @@ impl Session {
             statement: &format!("a request of {length} bytes"),
         });
         result
+    }
+
+    /// Returns a statement as the audit log and the process list show it.
+    pub(super) fn shown<'a>(&self, sql: &'a str) -> Cow<'a, str> {
+        if self.sessions.settings().shows_arguments { redacted(sql) } else { outline(sql).into() }
     }
 
     /// Records a statement or request in the audit log.

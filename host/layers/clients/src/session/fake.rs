@@ -68,7 +68,8 @@ pub(crate) fn root() -> Login {
 pub(crate) fn login(accounts: &Accounts, user: u64) -> Login {
     let caller = accounts.caller(user, None).expect("there is such a user");
     let account = accounts.users()[&user].name.clone();
-    Login { caller, account, token: None, until_us: None, external: None, provider_token: None }
+    let (token, until_us, external, provider_token, password) = Default::default();
+    Login { caller, account, token, until_us, external, provider_token, password }
 }
 
 impl Fake {
@@ -96,6 +97,7 @@ impl Fake {
             last_connection: ConnectionId(0),
             generation: Generation(2),
             audit,
+            shows_arguments: false,
         };
         let fake = Arc::clone(self);
         let replicated = move || fake.settings.lock().clone().into_iter().collect();

@@ -60,6 +60,8 @@ pub struct Settings {
     pub generation: Generation,
     /// The log of statements.
     pub audit: Audit,
+    /// True if that log and the process list show statements with their values.
+    pub shows_arguments: bool,
 }
 
 /// Returns the replicated settings, by name.

@@ -131,7 +131,7 @@ fn mending_leaves_no_row_job_or_table_in_the_future() {
 fn only_an_operator_mends_times() {
     let mut client = maintained();
     client.run_for_jack(&[]);
-    assert!(client.sql_refused("MEND TIMES").contains("OPERATE"));
+    assert!(client.sql_refused("MEND TIMES").contains("MAINTAIN"));
     client.run_as_root(&[]);
     assert!(client.sql_refused("MEND TIMES FROM 'é1'").contains("Leave it out"));
 }
