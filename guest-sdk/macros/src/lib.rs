@@ -1,6 +1,7 @@
 //! The macros of the SDK. Modules use them through `quorate-guest`, with its feature `service`.
 
 mod call;
+mod clock;
 mod codec;
 mod data;
 mod definitions;

@@ -12,7 +12,9 @@ use syn::{
 };
 
 use crate::call::Call;
+use crate::clock::Helpers;
 use crate::fields::doc;
+use crate::source_files;
 use crate::store::{Store, StoreOptions, conditions};
 use crate::tables::{Table, Tags, add_index, type_name};
 
@@ -27,6 +29,7 @@ struct Found {
     /// The names of the commands that free space.
     removals: Vec<String>,
     hooks: BTreeMap<&'static str, Ident>,
+    helpers: Helpers,
     tables: Vec<Table>,
     store: Store,
     tags: Tags,
@@ -44,6 +47,11 @@ pub fn expand(options: TokenStream, item: Item) -> Result<TokenStream> {
     };
     let (mut found, mut results) = (Found::default(), Vec::new());
     let (doc, items) = (doc(&module.attrs), &mut module.content.get_or_insert_default().1);
+    // A `mod` that another macro has made stands in no file.
+    found.helpers.add(items);
+    let folder = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
+    source_files::read(folder.as_ref()).iter().for_each(|file| found.helpers.add(&file.items));
+
     for item in items.iter_mut() {
         results.push(match item {
             Item::Fn(function) => found.function(function),
@@ -147,7 +155,7 @@ impl Found {
         let other = if HOOKS.contains(&role) {
             self.hooks.insert(role, ident.clone())
         } else {
-            let call = Call::new(function, role == "command")?;
+            let call = Call::new(function, role == "command", &self.helpers)?;
             if frees_space {
                 self.removals.push(call.name.clone());
             }

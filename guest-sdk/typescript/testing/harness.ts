@@ -159,7 +159,7 @@ export class Harness<Exports = AnyCalls> {
   /**
    * Watches a query as the present caller, also through later upgrades. As on a cluster, the query
    * runs again only if something that it has read changes, or if the time has come that it has
-   * named with `context.validUntil`. So a test finds a query that reads the clock and lacks that.
+   * named with `context.validUntil`. Without that, a query that reads the clock runs each second.
    */
   watch<Name extends keyof Calls<Exports> & string>(
     name: Name,

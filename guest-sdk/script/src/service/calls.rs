@@ -44,7 +44,14 @@ impl ScriptCall {
         let encoded = written(|out| self.encode(arguments, out))?;
         let fields =
             StoredFields::read(&mut Reader::new(&encoded)).expect("they were just written");
-        self.run(&|| context(), Store::Read(store), &fields, form)
+        let (answer, has_read_clock) =
+            scope::reads_clock(|| self.run(&|| context(), Store::Read(store), &fields, form));
+
+        // The host sees only that the context was fetched, which also has the caller.
+        if !has_read_clock {
+            quorate_guest::glue::valid_until(u64::MAX);
+        }
+        answer
     }
 
     fn run<'s>(
