@@ -22,7 +22,7 @@ use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
 use super::permission::check_module;
 use crate::cluster::Health;
-use crate::query::{HOST_DATABASE, Page, Relations, Scope};
+use crate::query::{HOST_DATABASE, Page, Relations, Scope, TextKind};
 use crate::session::{self, StatementContext};
 use crate::state_machine::privileges::require;
 use crate::state_machine::{Active, MachineView};
@@ -31,6 +31,8 @@ use crate::wasm::{ReadCall, ReadError};
 
 /// Maximum number of rows of `quorate.jobs`. The jobs that are due first are shown.
 const JOBS_MAX: usize = 1000;
+/// The name by which the interface of a service describes a UUID in a key.
+const UUID_TYPE: &str = "Uuid";
 
 /// Reads a relation from the state. May block.
 type ReadRelation = fn(&MachineView) -> Result<Rows, Failure>;
@@ -273,6 +275,20 @@ impl Relations for Snapshot {
         let found = self.found.lock();
         let (_, active) = found.iter().find(|(name, _)| *name == relation.name)?;
         active.module.api()?.layout.as_ref().map(|_| quorate_wire::api::FROM_THE_END)
+    }
+
+    fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {
+        let found = self.found.lock();
+        let owner = found.iter().find(|(name, _)| *name == relation.name);
+        let Some((_, active)) = owner.filter(|(_, active)| active.has_application_data()) else {
+            return TextKind::Name;
+        };
+        let tables = active.module.api().map_or(&[][..], |api| &api.tables);
+        let table = tables.iter().find(|table| table.name == relation.name.name);
+        match table.and_then(|table| table.key.get(column)) {
+            Some(key_type) if key_type == UUID_TYPE => TextKind::Uuid,
+            _ => TextKind::Data,
+        }
     }
 }
 
