@@ -102,6 +102,7 @@ mod requests;
 mod rest;
 mod restarts;
 mod routing;
+mod same_answers;
 mod secure_clients;
 mod sessions;
 mod settings;

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use parking_lot::Mutex;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{
     Column, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, Rows, Value,
+    errors,
 };
 
 use super::accounts::narrowed::Narrowed;
@@ -55,6 +57,11 @@ pub struct Snapshot {
     module: Option<String>,
     /// False for a live query, which learns only of the writes of the chosen module.
     has_other_modules: bool,
+    /// False if the view may be too old for the data of an application.
+    shows_data: bool,
+    has_withheld_data: AtomicBool,
+    /// The time that a module with such data gets, as its queries do.
+    time_us: u64,
     deadline: Instant,
     cancel: Cancel,
     /// The relations of the host that the query may read.
@@ -126,7 +133,14 @@ impl Snapshot {
             narrowed.extend(reader.map(|reader| (name.clone(), reader)));
             host.push(HostRelation { name, rows: Ok(rows) });
         }
-        Ok(Self { host, narrowed, ..Self::of_module(view, Some(evaluator), context, deadline) })
+
+        let time_us = view.time_us().max(health.cluster().now_us());
+        Ok(Self {
+            host,
+            narrowed,
+            time_us,
+            ..Self::of_module(view, Some(evaluator), context, deadline)
+        })
     }
 
     /// Adds the relations about the session of a query.
@@ -144,11 +158,14 @@ impl Snapshot {
         deadline: Instant,
     ) -> Self {
         Self {
+            time_us: view.time_us(),
             view,
             evaluator: evaluator.cloned(),
             caller: context.caller.clone(),
             module: context.module.clone(),
             has_other_modules: true,
+            shows_data: true,
+            has_withheld_data: AtomicBool::new(false),
             deadline,
             cancel: context.cancel.clone(),
             host: Vec::new(),
@@ -160,6 +177,28 @@ impl Snapshot {
     /// Hides the relations of all modules but the chosen one.
     pub fn without_other_modules(self) -> Self {
         Self { has_other_modules: false, ..self }
+    }
+
+    /// Makes each lookup of an application's table fail.
+    pub fn without_data(self) -> Self {
+        Self { shows_data: false, ..self }
+    }
+
+    /// Returns whether a lookup has failed because of [`without_data`](Self::without_data).
+    pub fn has_withheld_data(&self) -> bool {
+        self.has_withheld_data.load(Ordering::Relaxed)
+    }
+
+    /// Checks that the query may learn what a module has under the name of a relation.
+    fn check_data(&self, active: &Active) -> Result<(), Failure> {
+        if !active.has_application_data() {
+            return Ok(());
+        }
+        if !self.shows_data {
+            self.has_withheld_data.store(true, Ordering::Relaxed);
+            return Err(Failure::of(errors::LAGGING, "the leader has not confirmed this state"));
+        }
+        Ok(())
     }
 
     /// Returns the module whose description has a relation, or else its database.
@@ -180,7 +219,11 @@ impl Snapshot {
         active: &Active,
         work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
     ) -> Result<T, Failure> {
-        let call = self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        let mut call =
+            self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        if active.has_application_data() {
+            call.context.time_us = self.time_us;
+        }
         let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
             Some(evaluator) => {
                 let evaluator = evaluator.of(&self.view, Some(active))?;
@@ -221,15 +264,20 @@ impl Relations for Snapshot {
             if let Err(refusal) = check_module(&self.view, &self.caller, active) {
                 // Only the privilege for the module of the relation is needed.
                 if owner.or(own).is_some_and(|it| it.digest == active.digest) {
+                    owner.map_or(Ok(()), |owner| self.check_data(owner))?;
                     return Err(refusal);
                 }
             } else if let Some(found) =
                 self.call(active, |call| active.module.relation(call, name))?
             {
+                self.check_data(active)?;
                 self.found.lock().push((found.name.clone(), active.clone()));
                 return Ok(Some(found));
             }
         }
+
+        // A newer version of the module may have the relation.
+        owner.map_or(Ok(()), |owner| self.check_data(owner))?;
         Ok(None)
     }
 

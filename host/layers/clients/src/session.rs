@@ -292,6 +292,9 @@ impl Session {
         wait_lsn: LogPosition,
     ) {
         let name = match consistency {
+            // A stricter global value would keep the command line from a frontend without a leader.
+            Consistency::Auto if self.values.text("read_consistency") == "session" => "session",
+            Consistency::Auto => "auto",
             Consistency::Session => "session",
             Consistency::Linearizable | Consistency::LinearizableChange => "linearizable",
             Consistency::Bounded { max_staleness } => {
@@ -410,7 +413,12 @@ impl Session {
                 Consistency::Bounded { max_staleness: Duration::from_millis(staleness_ms) }
             }
             "any" => Consistency::Any,
-            _ => Consistency::Session,
+            "session" => Consistency::Session,
+            // In StarRocks, this is the way to ask for the leader's state.
+            _ if self.values.text("follower_query_forward_mode") == "leader" => {
+                Consistency::Linearizable
+            }
+            _ => Consistency::Auto,
         }
     }
 

@@ -30,8 +30,8 @@ use super::turns::{OwnTurn, Progress, TurnKey, Waited};
 use super::{Ended, Services, undeclared_room};
 use crate::cluster::modules::shares::{Admitted, CommandSize};
 use crate::session::trace::TimedStage;
-use crate::session::{Answer, FollowUp, Request, StatementContext};
-use crate::state_machine::MachineView;
+use crate::session::{Answer, Consistency, FollowUp, Request, StatementContext};
+use crate::state_machine::{Active, MachineView};
 use crate::types::{
     Action, BatchCommand, CallBatch, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection,
     Room,
@@ -252,9 +252,16 @@ impl<'a> StagedRequest<'a> {
         if !self.is_deferred {
             services.barrier.wait(context).await.map_err(|why| passing(self.request, why))?;
         }
-        if services.cluster.machine().view().module(context.module.as_deref()).is_none() {
+
+        let view = services.cluster.machine().view();
+        let has_data = view.module(context.module.as_deref()).map(Active::has_application_data);
+        drop(view);
+        match has_data {
             // A frontend that has just joined may not have applied the first activation yet.
-            services.barrier.catch_up(context.deadline).await?;
+            None => services.barrier.catch_up(context.deadline).await?,
+            Some(has_data) => {
+                self.is_deferred |= has_data && context.consistency == Consistency::Auto
+            }
         }
         Ok(RequestStage::Evaluate)
     }
@@ -313,9 +320,10 @@ impl<'a> StagedRequest<'a> {
         match evaluated {
             // An old state may lack the first answer.
             _ if has_key => !evaluated.as_ref().is_ok_and(Evaluated::is_stateless_command),
-            Ok(evaluated) => !evaluated.may_precede_barrier(),
+            Ok(evaluated) if evaluated.result.is_ok() => !evaluated.may_precede_barrier(),
+            Ok(evaluated) if evaluated.wanted_turn().is_some() => false,
             // After the deadline, no time is left to confirm the failure.
-            Err(_) => Instant::now() < self.context.deadline,
+            _ => Instant::now() < self.context.deadline,
         }
     }
 
@@ -349,7 +357,12 @@ impl<'a> StagedRequest<'a> {
     }
 
     async fn confirm(&mut self) -> NextStage {
-        self.services.barrier.wait(self.context).await.map_err(|why| passing(self.request, why))?;
+        let Self { services, context, .. } = *self;
+        let waited = match context.consistency {
+            Consistency::Auto => services.barrier.catch_up_unless_cut_off(context.deadline).await,
+            _ => services.barrier.wait(context).await,
+        };
+        waited.map_err(|why| passing(self.request, why))?;
         self.is_deferred = false;
         Ok(RequestStage::Evaluate)
     }

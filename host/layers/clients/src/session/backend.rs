@@ -16,6 +16,9 @@ use crate::types::{Caller, Cancel, Generation, LogPosition};
 /// The freshness that a statement requires of the state it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Consistency {
+    /// The default of statements: `LinearizableChange` for the data of an application, and
+    /// `Session` for the host's own tables and those of the module that ships.
+    Auto,
     /// The state includes the LSN in [`StatementContext::token`].
     Session,
     /// The state includes every write that any frontend acknowledged before the statement began.

@@ -214,6 +214,7 @@ async fn the_wanted_consistency_reaches_the_backend() {
         ("ANY", Consistency::Any),
         ("bounded", Consistency::Bounded { max_staleness }),
         ("session", Consistency::Session),
+        ("auto", Consistency::Auto),
     ] {
         let set = format!("SET read_consistency = '{value}', max_staleness_ms = 250");
         session.execute(&set).await.unwrap();

@@ -166,7 +166,7 @@ async fn run(
     }
     let position = asked.position.as_deref().map(str::parse::<LogPosition>).transpose();
     let position = position.map_err(|error| invalid(error.to_string()))?;
-    session.set_options(Consistency::Session, STATEMENT_TIMEOUT, position.unwrap_or_default());
+    session.set_options(Consistency::Auto, STATEMENT_TIMEOUT, position.unwrap_or_default());
     for setting in &asked.settings {
         session.execute(setting).await?;
     }
