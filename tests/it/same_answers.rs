@@ -51,3 +51,35 @@ fn a_sum_over_a_join_counts_each_key_of_a_service_once() {
         assert_eq!(client.ok(&sql).column("n"), [sum], "{rest}");
     }
 }
+
+#[test]
+fn no_command_of_a_service_runs_in_a_transaction_and_definitions_still_do() {
+    let cluster = Cluster::start(1);
+    let (frontend, client) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
+    publish(frontend, modules::SEATS, "1.0.0");
+    let reserve = "CALL reserve('aida', 7, 'ann')";
+    for (begin, statement, error) in [
+        ("BEGIN", reserve, "ERROR 1179"),
+        ("SET autocommit = 0", reserve, "ERROR 1179"),
+        ("LOCK TABLES seats.seats WRITE", reserve, "ERROR 1179"),
+        ("SET SESSION TRANSACTION READ ONLY", reserve, "ERROR 1792"),
+        ("SET module = ''; START TRANSACTION READ ONLY", "CREATE DATABASE d", "ERROR 1792"),
+        ("START TRANSACTION READ ONLY", "CREATE ROLE r", "ERROR 1792"),
+        ("START TRANSACTION WITH CONSISTENT SNAPSHOT", COUNT, "ERROR 1179"),
+        ("START TRANSACTION WITH CONSISTENT SNAPSHOT", "CALL taken('aida')", "ERROR 1179"),
+        ("BEGIN", "SELECT seat FROM seats.seats FOR UPDATE", "ERROR 1235"),
+    ] {
+        client.error(&format!("SET module = 'seats'; {begin}; {statement}"), error);
+    }
+    run_sql(frontend, &["--module", "seats", "BEGIN", reserve], 1, &["no transactions"]);
+    run_sql(frontend, &["BEGIN", "ROLLBACK"], 1, &["could not be rolled back"]);
+
+    let read =
+        format!("SET module = 'seats', autocommit = 0; CALL taken('aida'); {COUNT}; ROLLBACK");
+    assert_eq!(client.ok(&read).column("n"), ["0"]);
+    client.ok("SET autocommit = 0; CREATE DATABASE d; ROLLBACK; USE d");
+
+    // The variables of SQL say nothing about a call over HTTP.
+    client.ok("SET GLOBAL autocommit = 0");
+    assert_eq!(seats(frontend).call("reserve", &seat(1)).status, 200);
+}

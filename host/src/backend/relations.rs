@@ -25,7 +25,7 @@ use super::lifecycle::unreadable;
 use super::permission::check_module;
 use crate::cluster::Health;
 use crate::query::{HOST_DATABASE, Page, Relations, Scope, TextKind};
-use crate::session::{self, StatementContext};
+use crate::session::{self, StatementContext, TransactionDemands};
 use crate::state_machine::privileges::require;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, format_time};
@@ -60,6 +60,7 @@ pub struct Snapshot {
     /// False if the view may be too old for the data of an application.
     shows_data: bool,
     has_withheld_data: AtomicBool,
+    demands: TransactionDemands,
     /// The time that a module with such data gets, as its queries do.
     time_us: u64,
     deadline: Instant,
@@ -166,6 +167,7 @@ impl Snapshot {
             has_other_modules: true,
             shows_data: true,
             has_withheld_data: AtomicBool::new(false),
+            demands: context.demands,
             deadline,
             cancel: context.cancel.clone(),
             host: Vec::new(),
@@ -194,6 +196,7 @@ impl Snapshot {
         if !active.has_application_data() {
             return Ok(());
         }
+        self.demands.check_read()?;
         if !self.shows_data {
             self.has_withheld_data.store(true, Ordering::Relaxed);
             return Err(Failure::of(errors::LAGGING, "the leader has not confirmed this state"));

@@ -308,6 +308,13 @@ impl<'a> StagedRequest<'a> {
             Ok(evaluated) => evaluated,
             Err(failure) => return self.go_alone_or_fail(passing(request, failure)),
         };
+        let has_data = resolved.active.has_application_data();
+        if evaluated.has_command() || evaluated.wanted_turn().is_some() {
+            context.demands.check_write(has_data)?;
+        } else if has_data && evaluated.result.is_ok() {
+            context.demands.check_read()?;
+        }
+
         if let Some(key) = evaluated.wanted_turn() {
             drop((evaluated, self.turn.take()));
             return Ok(RequestStage::Queue { key });

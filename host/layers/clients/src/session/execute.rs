@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
     Account, AccountStatement, Assignment, ClusterStatement, HostStatement, ModuleStatement,
-    ParseError, RoleChoice, Scope, SessionStatement, SetValue, host_statement, is_query,
+    ParseError, RoleChoice, Scope, SessionStatement, SetValue, TokenKind, host_statement, is_query,
     quote_ident, redacted, tokens,
 };
 use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
@@ -17,7 +17,9 @@ use crate::session::diagnostics::shortened;
 use crate::session::outline::outline;
 use crate::session::running::{Effect, Running};
 use crate::session::trace::{Trace, of_statement};
-use crate::session::{Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed};
+use crate::session::{
+    Answer, AuditEvent, AuditKind, Request, Session, Statement, StatementContext, Steps, signed,
+};
 
 /// A parsed statement.
 enum Parsed {
@@ -103,6 +105,31 @@ fn is_unknown(failure: &Failure) -> bool {
     errors::SYNTAX.is(failure) || errors::UNSUPPORTED.is(failure)
 }
 
+/// Names a character that looks like a plain space or like nothing, and may have caused a failure.
+/// Text that was copied from a web page or a word processor often has one.
+fn with_odd_space(sql: &str, mut failure: Failure) -> Failure {
+    // This class has the errors of syntax and of unknown names.
+    if !failure.sqlstate.starts_with("42") || sql.is_ascii() {
+        return failure;
+    }
+    let is_odd = |c: &char| {
+        !c.is_ascii() && (c.is_whitespace() || matches!(c, '\u{200b}' | '\u{2060}' | '\u{feff}'))
+    };
+    let all = tokens(sql).unwrap_or_default();
+    let mut bare =
+        all.iter().filter(|it| !matches!(it.kind, TokenKind::String | TokenKind::Quoted));
+    let found = bare.find_map(|token| Some((token.start, token.text.chars().find(is_odd)?)));
+
+    if let Some((start, space)) = found {
+        let name = if space == '\u{a0}' { "no-break space" } else { "special space" };
+        let (line, code) = (sql[..start].matches('\n').count() + 1, u32::from(space));
+        let hint =
+            format!(". Line {line} has the {name} U+{code:04X}; replace it with a plain space");
+        failure.message.push_str(&hint);
+    }
+    failure
+}
+
 /// Converts a parser's error into an error for the client.
 pub(super) fn syntax(error: ParseError) -> Failure {
     Failure::new(error.errno(), error.sqlstate(), error.to_string())
@@ -138,14 +165,17 @@ impl Session {
             Ok(Parsed::Session(SessionStatement::Savepoint)) => {
                 let asked = Statement::Module(Request::of_text(sql.to_owned()));
                 match self.ask(asked, &shown).await {
-                    Err(failure) if is_unknown(&failure) => Ok(Reply::done()),
+                    Err(failure) if is_unknown(&failure) => {
+                        self.transaction.note_savepoint(sql);
+                        Ok(Reply::done())
+                    }
                     answer => answer,
                 }
             }
             Ok(Parsed::Session(statement)) => {
                 keeps_warnings = asks_for_warnings(&statement);
                 let running = self.begin(&shown, false);
-                self.answer(statement, &running).await.and_then(|reply| {
+                self.answer(statement, sql, &running).await.and_then(|reply| {
                     self.answer_held.resize(answer_bytes(&reply))?;
                     Ok(reply)
                 })
@@ -179,7 +209,7 @@ impl Session {
             }
             Err(failure) => Err(failure),
         };
-        let result = result.map_err(shortened);
+        let result = result.map_err(|failure| shortened(with_odd_space(sql, failure)));
         if keeps_warnings && result.is_ok() {
             self.diagnostics.keep();
         } else {
@@ -325,6 +355,7 @@ impl Session {
     /// Lets the backend reset the cluster's time, and then the module mend its own times. The
     /// second part has a time limit of its own, and its error says how to go on.
     async fn reset_clock(&mut self, sql: &str) -> Result<Reply, Failure> {
+        self.demands().check_write(false)?;
         let running = self.begin(sql, false);
         let backend = self.sessions.backend();
         let answer = backend
@@ -347,13 +378,19 @@ impl Session {
     /// Lets the backend execute a statement. `SHOW PROCESSLIST` shows it as `sql`.
     async fn ask(&mut self, statement: Statement, sql: &str) -> Result<Reply, Failure> {
         let is_query = matches!(statement, Statement::Select(..));
+        let (effect, demands) = (effect(&statement), self.demands());
+        // Only the module can tell whether its statement writes.
+        if effect == Effect::Possible && !matches!(statement, Statement::Module(_)) {
+            demands.check_write(false)?;
+        }
+
         let running = self.begin(sql, is_query);
-        let effect = effect(&statement);
+        let context = StatementContext { demands, ..self.context(&running) };
         let mut steps = Steps::default();
-        let answer = steps.run(&self.sessions, self.context(&running), statement);
+        let answer = steps.run(&self.sessions, context, statement);
         let answer = running.wait(effect, answer).await;
         // Earlier steps stay, also if a later one has failed.
-        self.transaction.written |= steps.has_written;
+        self.note_statement(steps.has_written);
         self.take_over(steps.lsn, &[]);
         let Answer { mut reply, lsn, .. } = answer.map_err(|failure| steps.explain(failure))?;
         match &mut reply.body {
