@@ -1,6 +1,7 @@
 //! SQL gives the answers that a service's calls give.
 
 use quorate_tests::{Cluster, Frontend, eventually, modules, run_program};
+use serde_json::json;
 
 use crate::applications::{publish, seat, seats};
 
@@ -82,4 +83,33 @@ fn no_command_of_a_service_runs_in_a_transaction_and_definitions_still_do() {
     // The variables of SQL say nothing about a call over HTTP.
     client.ok("SET GLOBAL autocommit = 0");
     assert_eq!(seats(frontend).call("reserve", &seat(1)).status, 200);
+}
+
+#[test]
+fn a_dated_key_whose_answer_is_forgotten_has_an_unknown_outcome_and_does_not_run() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_prepared(dir.path(), 1, Some(modules::SEATS), |_, frontend| {
+        frontend.allow_clock_changes();
+        frontend.set_clock(0);
+    });
+    let frontend = &cluster.frontends[0];
+    let keyed = |key: &str| seats(frontend).with("Idempotency-Key", key);
+    let old = keyed("quorate-1000-c.0");
+    assert_eq!(old.with("Idempotency-Floor", "0").call("reserve", &seat(1)).status, 200);
+
+    frontend.set_clock(48);
+    let mut numbers = 2..;
+    let refused = eventually("a later command has removed the key", || {
+        let _ = frontend.mariadb().run("ALTER SYSTEM CONFIRM CLOCK");
+        let number = numbers.next()?;
+        keyed(&number.to_string()).call("reserve", &seat(number));
+        Some(old.call("reserve", &seat(1))).filter(|answer| answer.status != 200)
+    });
+    assert_eq!(
+        (refused.error(), &refused.body["horizon"]),
+        ((500, "OUTCOME_UNKNOWN"), &json!(1000))
+    );
+    let batch = json!({"calls": [{"call": "reserve", "arguments": seat(0)}]});
+    assert_eq!(old.call("batch.json", &batch).body["horizon"], 1000);
+    assert_eq!(keyed("quorate-1001-d.0").call("reserve", &seat(0)).status, 200);
 }

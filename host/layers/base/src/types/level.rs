@@ -118,6 +118,8 @@ pub enum Feature {
     FullEntryRefusal,
     /// A call that ends in a trap of the processor pays all the fuel that it was granted.
     PaidTraps,
+    /// The state keeps the latest date of the idempotency keys that it has forgotten.
+    KeyHorizons,
 }
 
 impl Feature {
@@ -148,6 +150,7 @@ impl Feature {
             | Self::Batches
             | Self::FullEntryRefusal => Level::NINTH,
             Self::PaidTraps => Level::TENTH,
+            Self::KeyHorizons => Level::TENTH,
         }
     }
 }
