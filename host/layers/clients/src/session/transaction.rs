@@ -1,8 +1,8 @@
 //! Follows the transaction that a client believes it has, and refuses what would break its promise.
 //!
 //! Each statement takes effect at once. The statements of the host and of the module that ships are
-//! DDL, which commits by itself in MySQL and StarRocks too. So only an application's data is refused
-//! to a transaction.
+//! DDL, which commits by itself in MySQL and StarRocks too. So only an application's data is
+//! refused to a transaction.
 
 use std::collections::BTreeSet;
 

@@ -55,7 +55,7 @@ pub(super) struct Source {
 
 impl Source {
     /// Returns whether a column of texts has the collation `NOCASE`. SQLite takes the collation of
-    /// the left side of a join or a `UNION`, so a system table must not bring it to a module's data.
+    /// the left side of a join or a `UNION`, so a system table must not bring it along.
     fn ignores_case(&self, column: usize) -> bool {
         match self.relations.text_kind(&self.relation, column) {
             TextKind::Name => !self.has_data,

@@ -5,9 +5,9 @@
 //! that the state has forgotten. An unknown key that is not later than the horizon may be one of
 //! them, and is refused.
 //!
-//! No date is compared with the cluster's time, so no wrong clock lets a command run twice. A client
-//! whose clock lies behind the horizon learns the horizon from the refusal, and dates its next keys
-//! later. Each user has a horizon of its own, so that no other user can move it.
+//! No date is compared with the cluster's time, so no wrong clock lets a command run twice. A
+//! client whose clock lies behind the horizon learns the horizon from the refusal, and dates its
+//! next keys later. Each user has a horizon of its own, so that no other user can move it.
 //!
 //! All of this belongs to level 10. Below that level no row exists.
 
