@@ -322,6 +322,7 @@ impl Found {
             quote!(|_, _| ::core::result::Result::Ok(__sdk::CheckPage::default()))
         });
         let evaluation = self.evaluation_methods();
+        let visible_tables = self.tables.iter().filter_map(Table::visibility);
         quote! {
             fn describe() -> __sdk::Description {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
@@ -332,8 +333,7 @@ impl Found {
             }
 
             fn api() -> ::core::option::Option<__sdk::Api> {
-                let mut api = __SERVICE.api();
-                api.layout = ::core::option::Option::Some(__declarations().layout());
+                let api = __declarations().complete(__SERVICE.api(), &[#(#visible_tables),*]);
                 ::core::option::Option::Some(api)
             }
 

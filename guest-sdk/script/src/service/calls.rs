@@ -126,7 +126,8 @@ impl ScriptQueue {
     }
 
     pub fn jobs(&self) -> JobQueue<KeyBytes, ValueBytes> {
-        JobQueue::new(&self.declared.name)
+        let queue = JobQueue::new(&self.declared.name);
+        if self.declared.ignores_leaps { queue.ignoring_leaps() } else { queue }
     }
 
     pub fn handler(&'static self) -> JobHandler {
