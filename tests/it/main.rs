@@ -104,6 +104,7 @@ mod restarts;
 mod routing;
 mod same_answers;
 mod secure_clients;
+mod service_defaults;
 mod sessions;
 mod settings;
 mod shadow;

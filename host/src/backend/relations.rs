@@ -22,7 +22,7 @@ use super::lifecycle::listing::{history, modules};
 use super::lifecycle::module_log;
 use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
-use super::permission::check_module;
+use super::permission::{check_grant, check_module};
 use crate::cluster::Health;
 use crate::query::{HOST_DATABASE, Page, Relations, Scope, TextKind};
 use crate::session::{self, StatementContext, TransactionDemands};
@@ -35,6 +35,8 @@ use crate::wasm::{ReadCall, ReadError};
 const JOBS_MAX: usize = 1000;
 /// The name by which the interface of a service describes a UUID in a key.
 const UUID_TYPE: &str = "Uuid";
+/// The error that `quorate.jobs` shows for a job that waits for the end of a pause.
+const PARKED_JOB_REASON: &str = "it waits because the time has leapt; see `quorate status`";
 
 /// Reads a relation from the state. May block.
 type ReadRelation = fn(&MachineView) -> Result<Rows, Failure>;
@@ -274,6 +276,9 @@ impl Relations for Snapshot {
                 self.call(active, |call| active.module.relation(call, name))?
             {
                 self.check_data(active)?;
+                if active.module.is_unfiltered_table(&found.name.name) {
+                    check_grant(&self.view, &self.caller, active)?;
+                }
                 self.found.lock().push((found.name.clone(), active.clone()));
                 return Ok(Some(found));
             }
@@ -389,7 +394,9 @@ fn jobs(view: &MachineView) -> Result<Rows, Failure> {
     ];
     let mut all = Vec::new();
     for active in view.active_modules() {
-        let jobs = view.jobs(active, JOBS_MAX).map_err(unreadable)?;
+        let mut jobs = view.parked_jobs(active, JOBS_MAX).map_err(unreadable)?;
+        jobs.iter_mut().for_each(|job| job.error = Some(PARKED_JOB_REASON.to_owned()));
+        jobs.extend(view.jobs(active, JOBS_MAX).map_err(unreadable)?);
         all.extend(jobs.into_iter().map(|job| (job, active.name())));
     }
     all.sort_by_key(|(job, _)| job.id.due_us);

@@ -120,6 +120,10 @@ pub enum Feature {
     PaidTraps,
     /// The state keeps the latest date of the idempotency keys that it has forgotten.
     KeyHorizons,
+    /// A version that widens access, or whose effect on stored rows is unknown, needs the token.
+    CautiousSwaps,
+    /// During a pause, a job waits if only the leap has made it due.
+    JobsWaitAfterLeap,
 }
 
 impl Feature {
@@ -149,8 +153,7 @@ impl Feature {
             | Self::KeyFloors
             | Self::Batches
             | Self::FullEntryRefusal => Level::NINTH,
-            Self::PaidTraps => Level::TENTH,
-            Self::KeyHorizons => Level::TENTH,
+            Self::PaidTraps | Self::KeyHorizons | Self::CautiousSwaps | Self::JobsWaitAfterLeap => Level::TENTH,
         }
     }
 }

@@ -244,6 +244,11 @@ pub fn job(module: &str, id: &JobId) -> Bytes {
     join(&jobs(module), &[&id.due_us.to_be_bytes(), &id.since.0.to_be_bytes(), &id.key])
 }
 
+/// Returns the key prefix of a module's parked jobs.
+pub fn parked_jobs(module: &str) -> Bytes {
+    join(PARKED_JOBS, &[&jobs(module)[JOBS.len()..]])
+}
+
 pub fn parked_job(module: &str, id: &JobId) -> Bytes {
     join(PARKED_JOBS, &[&job(module, id)[JOBS.len()..]])
 }

@@ -245,6 +245,14 @@ impl MachineView {
         jobs::list(self.store(), active.name(), rows_max)
     }
 
+    /// Works as [`jobs`](Self::jobs), for those that wait for the end of a pause.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn parked_jobs(&self, active: &Active, rows_max: usize) -> Result<Vec<Job>, ViewError> {
+        jobs::list_parked(self.store(), active.name(), rows_max)
+    }
+
     /// Returns the level in force.
     pub fn level(&self) -> Level {
         self.published.registry.level
