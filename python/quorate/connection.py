@@ -80,8 +80,9 @@ class Connection(Warehouse):
         """Creates a branch. As a `with` block, it merges on success and stays on failure.
 
         `replace` first discards a branch with this name, such as that of a failed run. The branch
-        begins now or `at` a point in time, and is dropped `expire_after` its last write, such as
-        "1d". `with_appends` lets the merge replay appends over tables that have changed in main.
+        begins now or `at` a point in time. It stays until it is dropped, or for `expire_after` its
+        last write, such as "1d". `with_appends` lets the merge replay appends over tables that have
+        changed in main.
         """
         verb = "CREATE OR REPLACE" if replace else "CREATE"
         statement = f"{verb} BRANCH {self._on_catalog(name)}{_as_of(at)}"
