@@ -103,9 +103,10 @@ class Connection(Warehouse):
     def open_branch(
         self, name: str, *, with_appends: bool = False, version: str | None = None
     ) -> Branch:
-        """Returns a branch that exists. Only a `with` block or `merge` merges it.
+        """Returns a branch that exists. Looking at it merges nothing, also in a `with` block.
 
-        With the `version` that `gate` has returned, both fail with 1020 after any later write.
+        A block merges the branch only after a passed `gate`, or with the `version` that `gate` has
+        returned. With a `version`, the block and `merge` fail with 1020 after any later write.
         """
         name = name.removeprefix(f"{self.name}@")
         branch = Branch(self._frontend, self._clients, name, with_appends)
