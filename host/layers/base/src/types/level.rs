@@ -138,9 +138,6 @@ impl Feature {
             Self::IdentityProviders | Self::ConnectionLimits | Self::MoreSettings => Level::FIFTH,
             Self::ActingForUsers => Level::SIXTH,
             Self::Timekeeping => Level::SEVENTH,
-            Self::StrictPasswords | Self::GroupsOfProviders | Self::NarrowPrivileges => {
-                Level::TENTH
-            }
             Self::RowLayouts
             | Self::DepthCounter
             | Self::RenewedAcknowledgements
@@ -153,7 +150,13 @@ impl Feature {
             | Self::KeyFloors
             | Self::Batches
             | Self::FullEntryRefusal => Level::NINTH,
-            Self::PaidTraps | Self::KeyHorizons | Self::CautiousSwaps | Self::JobsWaitAfterLeap => Level::TENTH,
+            Self::PaidTraps
+            | Self::StrictPasswords
+            | Self::GroupsOfProviders
+            | Self::NarrowPrivileges
+            | Self::KeyHorizons
+            | Self::CautiousSwaps
+            | Self::JobsWaitAfterLeap => Level::TENTH,
         }
     }
 }
