@@ -387,7 +387,7 @@ impl Scan {
     /// holds all previous pages. Pages that were read are dropped once a scan exceeds
     /// [`KEPT_BYTES`].
     fn fetch(&mut self, cursor: Option<&[u8]>, whole: bool) -> Result<()> {
-        let Source { relations, relation, guard } = &*self.source;
+        let Source { relations, relation, guard, .. } = &*self.source;
         let stop = |failure| guard.stop(failure);
         guard.check().map_err(stop)?;
         let known = match cursor {

@@ -4,6 +4,7 @@ use quorate_sql::quote_string;
 use serde_json::{Value, json};
 
 use super::{Draft, Lake, set};
+use crate::iceberg::client::JACK;
 
 /// Returns a table with ten rows in data files. Its totals deny any delete file.
 fn ten_rows(has_deletes: bool) -> Lake {
@@ -126,12 +127,12 @@ fn a_worker_compacts_with_the_privileges_to_maintain_and_to_insert() {
     let mut lake = ten_rows(false);
     lake.client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()").unwrap();
     let task = lake.client.harness.follow_up().unwrap().replace("WAIT FOR ", "");
-    let commit = quote_string(&replace(&mut lake, 10, counts(10, 10)).to_string());
+    let commit = quote_string(&replace(&mut lake, 10, counts(10, 10)).commit().to_string());
 
     lake.client.run_for_jack(&["GRANT INSERT, ALTER ON ALL TABLES IN CATALOG lake TO USER jack"]);
     lake.client.harness.accounts.grant("MAINTAIN", JACK);
-    lake.client.sql("CLAIM TASK");
-    lake.client.sql(&format!("APPLY {task} LEASE 1 AGE 0 {commit}"));
+    lake.client.harness.text("CLAIM TASK").unwrap();
+    lake.client.harness.text(&format!("APPLY {task} LEASE 1 AGE 0 {commit}")).unwrap();
     lake.client.run_as_root(&[]);
     assert_eq!(lake.rows(), [10, 10]);
 }
