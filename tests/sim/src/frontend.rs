@@ -109,7 +109,15 @@ fn root(sessions: &Sessions) -> Login {
     let accounts = sessions.logins().accounts();
     let caller = accounts.caller(ROOT_USER, None).expect("root cannot be dropped");
     let account = accounts.users()[&ROOT_USER].name.clone();
-    Login { caller, account, token: None, until_us: None, external: None, provider_token: None }
+    Login {
+        caller,
+        account,
+        token: None,
+        until_us: None,
+        external: None,
+        provider_token: None,
+        password: None,
+    }
 }
 
 async fn serve(
@@ -357,7 +365,8 @@ impl SimulatedHost {
                 .await
                 .map(Some)
         };
-        let Some(Joined { identity, members }) = joined.map_err(|error| error.to_string())? else {
+        let Some(Joined { identity, members, .. }) = joined.map_err(|error| error.to_string())?
+        else {
             let identity = bootstrap::founder(self.context.dice.next());
             self.disk.stamp(identity);
             // The world must see the new cluster before its first log entry.

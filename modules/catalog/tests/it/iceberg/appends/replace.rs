@@ -127,7 +127,8 @@ fn a_worker_compacts_with_the_privileges_to_maintain_and_to_insert() {
     let mut lake = ten_rows(false);
     lake.client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()").unwrap();
     let task = lake.client.harness.follow_up().unwrap().replace("WAIT FOR ", "");
-    let commit = quote_string(&replace(&mut lake, 10, counts(10, 10)).commit().to_string());
+    let merge = replace(&mut lake, 10, counts(10, 10));
+    let commit = quote_string(&lake.write(&merge).to_string());
 
     lake.client.run_for_jack(&["GRANT INSERT, ALTER ON ALL TABLES IN CATALOG lake TO USER jack"]);
     lake.client.harness.accounts.grant("MAINTAIN", JACK);
