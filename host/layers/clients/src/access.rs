@@ -353,6 +353,10 @@ impl Logins {
         encrypted: Vec<u8>,
         scramble: Scramble,
     ) -> Result<Option<Vec<u8>>, Failure> {
+        // Making a key takes long, and no client can have used it.
+        if self.exchange_key.get().is_none() {
+            return Ok(None);
+        }
         self.with_exchange_key(move |key| key.open(&encrypted, &scramble)).await
     }
 
