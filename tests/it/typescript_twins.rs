@@ -180,7 +180,7 @@ fn a_script_frees_space_and_reads_an_index_that_is_being_built() {
 fn contents(frontend: &Frontend) -> Vec<String> {
     let selections = [
         "stock",
-        "stock WHERE brand = 'LABEL 3' AND aisle >= 1",
+        "stock WHERE brand = 'label 3' AND aisle >= 1",
         "stock WHERE aisle = 2 AND item = 'item 5'",
         "suppliers",
         "counters",

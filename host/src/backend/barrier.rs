@@ -132,11 +132,17 @@ impl Barrier {
     }
 
     /// Works as [`catch_up`](Self::catch_up), for a client that has not asked to wait for a leader,
-    /// and so should soon learn that it needs another frontend.
-    pub async fn catch_up_unless_cut_off(&self, deadline: Instant) -> Result<(), Failure> {
+    /// and so should soon learn that it needs another frontend. Returns the LSN of the last of
+    /// those writes.
+    pub async fn catch_up_unless_cut_off(&self, deadline: Instant) -> Result<Lsn, Failure> {
+        let _stage = TimedStage::Barrier.enter();
+        let caught_up = async {
+            let lsn = self.confirm(deadline).await?;
+            self.cluster.wait_applied(lsn, deadline).await.map(|()| lsn)
+        };
         tokio::select! {
             biased;
-            caught_up = self.catch_up(deadline) => caught_up,
+            caught_up = caught_up => caught_up,
             () = self.cluster.node().until_cut_off() => {
                 let message = "this frontend has no contact with a leader that has a majority, so \
                                its data may be old; nothing was changed. Use another frontend, or \

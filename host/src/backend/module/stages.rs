@@ -292,7 +292,17 @@ impl<'a> StagedRequest<'a> {
             _ => services.evaluate_with_documents(context, request, &resolved, turn).await,
         };
         if self.is_deferred && self.needs_barrier(&evaluated, key.is_some()) {
-            return Ok(RequestStage::Confirm);
+            if context.consistency != Consistency::Auto {
+                return Ok(RequestStage::Confirm);
+            }
+            // A module without an interface gets here with each read. Its state is mostly recent
+            // enough, and a second evaluation would repeat its work and its traces.
+            let waited = Box::pin(services.barrier.catch_up_unless_cut_off(context.deadline));
+            let needed = waited.await.map_err(|why| passing(request, why))?;
+            self.is_deferred = false;
+            if resolved.view.lsn() < needed {
+                return Ok(RequestStage::Evaluate);
+            }
         }
 
         // Documents lie outside of the view, so the evaluation may have seen the effect of a first
@@ -366,7 +376,9 @@ impl<'a> StagedRequest<'a> {
     async fn confirm(&mut self) -> NextStage {
         let Self { services, context, .. } = *self;
         let waited = match context.consistency {
-            Consistency::Auto => services.barrier.catch_up_unless_cut_off(context.deadline).await,
+            Consistency::Auto => {
+                services.barrier.catch_up_unless_cut_off(context.deadline).await.map(drop)
+            }
             _ => services.barrier.wait(context).await,
         };
         waited.map_err(|why| passing(self.request, why))?;
