@@ -19,8 +19,8 @@ use crate::security::{
 use crate::state_machine::StateSummary;
 use crate::storage::{DirectoryError, Note, Notes, StateDirectories, StateStore};
 
-/// Number of hexadecimal digits of a generated password.
-const PASSWORD_DIGITS: usize = 32;
+/// Number of random bytes of a generated password.
+const PASSWORD_BYTES: usize = 16;
 /// The rights of the join secret beside the configuration.
 const SECRET_MODE: u32 = 0o600;
 /// The end of each refusal of an existing cluster.
@@ -184,7 +184,7 @@ impl Closing<'_> {
             secrets.generate_authority().map_err(|error| wrong(error.to_string()))?;
         }
         if needs_password && self.options.root_password.is_none() {
-            let password = format!("{}\n", &issue::secret()[..PASSWORD_DIGITS]);
+            let password = format!("{}\n", hex::encode(rand::random::<[u8; PASSWORD_BYTES]>()));
             secrets.0.entry(ROOT_PASSWORD.to_owned()).or_insert(password);
         }
         let join_secret = match self.copied_secret()? {
