@@ -165,8 +165,12 @@ fn a_subscription_ends_when_its_user_loses_the_privilege() {
     close(&cluster);
     let [leader, follower, _] = [0, 1, 2].map(|at| &cluster.frontends[at]);
     // Nothing changes afterwards, so the subscriptions are idle.
-    let new_password = format!("ALTER USER etl IDENTIFIED BY '{}'", ETL.1);
-    for change in ["REVOKE REPOSITORY ON SYSTEM FROM USER etl", &new_password, "DROP USER etl"] {
+    for change in [
+        "REVOKE REPOSITORY ON SYSTEM FROM USER etl",
+        "ALTER USER etl IDENTIFIED BY 'another'",
+        "DROP USER etl",
+    ] {
+        sql(leader, ROOT, "ALTER USER etl IDENTIFIED BY 'p w%'").expect(0, &[]);
         sql(leader, ROOT, "GRANT REPOSITORY ON SYSTEM TO USER etl").expect(0, &[]);
         let mut subscriber = Subscriber::start(follower);
         subscriber.begin();
