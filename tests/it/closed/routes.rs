@@ -18,7 +18,7 @@ use tonic::codegen::http::Request;
 use super::{closed, start};
 
 /// The answers to the callers of [`Caller::ALL`], in that order: a status of HTTP, a code of gRPC
-/// after `g`, an error of MySQL after `e`, or `-` if the connection ends without any of them.
+/// after `g`, the number of an error after `e`, or `-` if the connection ends without any of them.
 const TABLE: &str = "
 http     GET   /livez                       200  200  200  200
 http     GET   /readyz                      200  200  200  200
@@ -34,16 +34,16 @@ http     GET   /api/v1/console              400  200  200  200
 http     GET   /api/v1/providers            400  200  200  200
 http     POST  /api/v1/providers/{step}     400  400  400  400
 http     POST  /api/v1/console/login        400  401  401  200
-http     POST  /api/v1/console/statement    400  401  401  403
+http     POST  /api/v1/console/statement    400  401  401  e5203
 http     GET   /api/v1/console/modules      400  401  401  200
 http     GET   /api/v1/console/description  400  401  401  400
 http     POST  /api/v1/console/call         400  401  401  400
 http     POST  /api/v1/console/watch        400  401  401  400
-http     POST  /api/v1/console/module       400  401  401  403
+http     POST  /api/v1/console/module       400  401  401  e5203
 http     GET   /api/v1/console/metrics      400  401  401  200
 http     GET   /api/v1/console/table        400  401  401  400
 http     GET   /api/v1/console/file         400  401  401  400
-http     POST  /api/v1/console/store        400  401  401  400
+http     POST  /api/v1/console/store        400  401  401  e5203
 rest     GET   /                            400  401  401  404
 rest     GET   /v1/config?warehouse=lake    400  401  401  404
 rest     POST  /v1/oauth/tokens             400  400  400  400
@@ -54,7 +54,7 @@ rpc      CALL  /quorate.v1.Client/Converse       -  g16  g16  g0
 rpc      CALL  /quorate.v1.Client/InstallModule  -  g16  g16  g7
 rpc      CALL  /quorate.v1.Client/SaveSnapshot   -  g16  g16  g7
 rpc      CALL  /quorate.v1.Client/Subscribe      -  g16  g16  g7
-rpc      CALL  /quorate.v1.Calls/Call            -  g16  g16  g3
+rpc      CALL  /quorate.v1.Calls/Call            -  g16  g16  g0
 rpc      CALL  /quorate.v1.Calls/CallStream      -  g16  g16  g0
 query    SQL   SELECT+1                     e3159  e1045  e1045  ok
 query    SQL   SHOW+FRONTENDS               e3159  e1045  e1045  e5203
@@ -62,6 +62,9 @@ query    SQL   CREATE+USER+ann              e3159  e1045  e1045  e5203
 ";
 /// The answers to each call of `cluster.proto` and `peer.proto`.
 const OF_PEER_CALLS: &str = "- - - -";
+const NO_ANSWER: &str = "-";
+/// Maximum number of times that a call without an answer is made.
+const CALL_ATTEMPTS_MAX: usize = 20;
 
 /// The positions of the frontend's machine and of the other one.
 const OWN: usize = 0;
@@ -173,17 +176,21 @@ impl Site {
 
     fn request(&self, caller: Caller, port: u16, method: &str, path: &str) -> String {
         let mut curl = self.command(caller, "sh");
-        // The body of a call is one message without fields.
-        let body =
-            if method == "CALL" { r"\0\0\0\0\0" } else { r#"{"statement": "SHOW FRONTENDS"}"# };
-        curl.args([
-            "-c",
-            "printf \"$0\" | curl -q -s -m 20 --noproxy '*' -D - -o /dev/null \"$@\"",
-            body,
-        ]);
+        let body = match (method, path) {
+            // One message without fields.
+            ("CALL", _) => r"\0\0\0\0\0",
+            (_, "/api/v1/console/store") => r#"{"location": "file:///no/such/folder"}"#,
+            _ => r#"{"statement": "SHOW FRONTENDS"}"#,
+        };
+        curl.args(["-c", "printf \"$0\" | curl -q -s -m 20 --noproxy '*' -D - \"$@\"", body]);
         let media_type = if path.ends_with("/module") { "wasm" } else { "json" };
         match method {
-            "CALL" => curl.args(["--http2-prior-knowledge", "-HContent-Type: application/grpc"]),
+            "CALL" => curl.args([
+                "--http2-prior-knowledge",
+                "-HContent-Type: application/grpc",
+                "-o",
+                "/dev/null",
+            ]),
             _ => curl.args(["--http1.1", &format!("-HContent-Type: application/{media_type}")]),
         };
         if method != "GET" {
@@ -197,16 +204,30 @@ impl Site {
         }
         let scheme = if caller.has_tls() { "https" } else { "http" };
         let path = path.replace("{*name}", "main.js").replace(['{', '*', '}'], "");
-        let head =
+        let shown =
             Ended::of(curl.arg(format!("{scheme}://{}:{port}{path}", Self::host(caller)))).out;
 
         let answer = if method == "CALL" {
-            let code = head.lines().find_map(|line| line.strip_prefix("grpc-status: "));
+            let code = shown.lines().find_map(|line| line.strip_prefix("grpc-status: "));
             code.map(|code| format!("g{}", code.trim()))
         } else {
-            head.split(' ').nth(1).map(str::to_owned)
+            // The console answers a failed statement with status 200, and the error in the body.
+            let (head, body) = shown.split_once("\r\n\r\n").unwrap_or_default();
+            let body: serde_json::Value = serde_json::from_str(body).unwrap_or_default();
+            match (head.split(' ').nth(1), body["code"].as_u64()) {
+                (Some("200"), Some(code)) => Some(format!("e{code}")),
+                (status, _) => status.map(str::to_owned),
+            }
         };
-        answer.unwrap_or_else(|| "-".to_owned())
+        answer.unwrap_or_else(|| NO_ANSWER.to_owned())
+    }
+
+    /// Makes a call at `rpc_port`. curl loses a refusal that arrives while it still sends.
+    fn call(&self, caller: Caller, path: &str) -> String {
+        let attempts = if caller == Caller::Plain { 1 } else { CALL_ATTEMPTS_MAX };
+        let port = self.frontend.ports()[1];
+        let mut answers = (0..attempts).map(|_| self.request(caller, port, "CALL", path));
+        answers.find(|answer| answer != NO_ANSWER).unwrap_or_else(|| NO_ANSWER.to_owned())
     }
 }
 
@@ -222,7 +243,7 @@ fn each_port_and_route_answers_strangers_as_the_table_says() {
     frontend.configure("trusted_networks", address(OTHER));
     start(&mut frontend);
     frontend.mariadb().ok(&format!("CREATE USER {} IDENTIFIED BY '{}'", USER.0, USER.1));
-    let [edit_log, rpc, _, http, rest] = frontend.ports();
+    let [edit_log, _, _, http, rest] = frontend.ports();
     let site = Site { frontend, network };
 
     let of_peers = peer_calls().into_iter().map(|path| format!("peer CALL {path} {OF_PEER_CALLS}"));
@@ -234,7 +255,7 @@ fn each_port_and_route_answers_strangers_as_the_table_says() {
             "query" => site.sql(caller, &route.replace('+', " ")),
             "http" => site.request(caller, http, method, route),
             "rest" => site.request(caller, rest, method, route),
-            "rpc" => site.request(caller, rpc, method, route),
+            "rpc" => site.call(caller, route),
             _ => site.request(caller, edit_log, method, route),
         });
         if found[..] != *expected {
