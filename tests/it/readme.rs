@@ -123,10 +123,14 @@ fn three_frontends_are_deployed_as_the_readme_says() {
     });
     assert!(client.ok("SHOW DATABASES FROM lake").text.contains("shop"));
 
-    let mut grep = Command::new("grep");
-    grep.args(["-r", "-e", &password(dir.path()), "-e", "PRIVATE KEY", "11/conf", "11/log"]);
-    Ended::of(grep.args(["-e", "root has no password", "12/log"]).current_dir(dir.path()))
-        .expect(1, &[]);
+    let lacks = |text: &str, places: &[&str]| {
+        let mut grep = Command::new("grep");
+        Ended::of(grep.args(["-r", "-e", text]).args(places).current_dir(dir.path()))
+            .expect(1, &[]);
+    };
+    lacks(&password(dir.path()), &["11/conf", "11/log", "12/conf", "12/log"]);
+    lacks("PRIVATE KEY", &["11/conf", "11/log", "12/conf", "12/log"]);
+    lacks("root has no password", &["11/log", "12/log"]);
 }
 
 /// Writes all packets of a machine, also those on loopback, to a file until its input ends.
