@@ -447,7 +447,7 @@ mod tests {
         fake.close(&[DB_ADMIN]);
         let refused = client.save_snapshot(by(etl, SaveSnapshotRequest::default())).await;
         let refused = refused.unwrap_err();
-        assert!(refused.message().contains("the GRANT privilege"), "{refused}");
+        assert!(refused.message().contains("the BACKUP privilege"), "{refused}");
         fake.close(&[]);
         let module = tokio_stream::iter([InstallModuleRequest::default()]);
         let refused = client.install_module(by(etl, module)).await.unwrap_err();

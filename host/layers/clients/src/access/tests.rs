@@ -380,9 +380,16 @@ async fn a_token_instead_of_the_password_does_not_count_as_a_wrong_password() {
     }
 }
 
+/// Works as [`with_api_token`], with a token that [`Login::check`] accepts by the real clock.
+fn with_lasting_token() -> (Accounts, String) {
+    let (accounts, text) = with_api_token();
+    let token = Token { expires_us: u64::MAX, ..accounts.tokens()[&101].clone() };
+    (accounts.with_token(101, token), text)
+}
+
 #[tokio::test]
 async fn a_user_without_a_password_needs_a_token_or_a_certificate_once_the_level_has_risen() {
-    let (accounts, api_token) = with_api_token();
+    let (accounts, api_token) = with_lasting_token();
     let accounts = accounts.with_user(100, JACK, Verifier::default(), &[DB_ADMIN]);
     let (source, logins) = frontend(&accounts.clone().at_level(Level::NINTH));
     let early = logins.with_password("jack", "", here()).await.unwrap();
@@ -406,8 +413,9 @@ async fn a_user_without_a_password_needs_a_token_or_a_certificate_once_the_level
 
 #[tokio::test]
 async fn a_login_ends_with_its_password_but_not_with_a_spare_hash() {
-    let (accounts, api_token) = with_api_token();
-    let (_, logins) = frontend(&accounts);
+    let (accounts, api_token) = with_lasting_token();
+    let (source, logins) = frontend(&accounts);
+    source.now_us.store(crate::types::wall_clock_us().cast_unsigned(), Ordering::Relaxed);
     let by_password = logins.with_password("jack", "secret", here()).await.unwrap();
     let (login_token, _) = logins.issue(&by_password).await.unwrap();
     let by_login_token = logins.with_token(&login_token, here()).await.unwrap();

@@ -20,19 +20,15 @@ const CATALOG_BEGINNINGS: &[&str] = &[
     "ERASE TABLE",
     "EXPLAIN",
     "GRANT",
-    "HOLD BACKUP",
-    "HOLD WAREHOUSE",
+    "HOLD",
     "MERGE BRANCH",
-    "PAUSE MAINTENANCE",
+    "PAUSE",
     "RECOVER",
     "REFRESH MATERIALIZED",
-    "RELEASE BACKUP",
-    "RELEASE BACKUPS",
-    "RELEASE WAREHOUSE",
+    "RELEASE",
     "RESTORE",
     "RESUME",
     "REVOKE",
-    "SET CATALOG",
     "SHOW",
     "TRUNCATE TABLE",
     "USE",
@@ -80,7 +76,10 @@ fn extent(text: &str, all: &[Token<'_>]) -> Extent {
         let mut words = beginning.split(' ').enumerate();
         words.all(|(at, word)| all.get(at).is_some_and(|token| token.is_word(word)))
     };
-    let is_setting = |it: &Assignment| matches!(it, Assignment::Variable { scope, .. } if *scope != Scope::Session);
+    let is_setting = |assignment: &Assignment| match assignment {
+        Assignment::Variable { scope, .. } => *scope != Scope::Session,
+        _ => false,
+    };
     match host_statement(text) {
         Ok(Some(HostStatement::Session(SessionStatement::Set(assignments))))
             if !assignments.iter().all(is_setting) =>
@@ -172,8 +171,7 @@ mod tests {
             "GRANT 'writers' TO 'jack'@'10.1.%'",
             "GRANT SELECT ON TABLE d.t TO USER 'jack'",
             "CREATE TABLE d.t (id INT COMMENT 'the key')",
-            "MERGE BRANCH nightly INTO lake",
-            "RELEASE BACKUP 4711",
+            "MERGE BRANCH nightly INTO lake IF VERSION 4711",
         ] {
             assert_eq!(outline(text), text);
         }

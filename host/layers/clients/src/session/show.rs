@@ -130,7 +130,7 @@ fn purpose(privilege: SystemPrivilege) -> &'static str {
         SystemPrivilege::CreateExternalCatalog => "To create catalogs",
         SystemPrivilege::UseModule => "To use all modules without access control of their own",
         SystemPrivilege::Backup => "To save backups",
-        SystemPrivilege::Maintain => "To work on maintenance, and to check and clean warehouses",
+        SystemPrivilege::Maintain => "To work on maintenance, and to check and clean files",
     }
 }
 
