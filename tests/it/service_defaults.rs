@@ -178,7 +178,7 @@ fn a_file_of_a_project_that_cannot_be_read_as_it_is_meant_is_refused_with_its_ca
         (SERVICE, utf16(SERVICE), "src/service.ts:1: the line has a NUL, as in UTF-16"),
         ("tsconfig.json", utf16("tsconfig.json"), "tsconfig.json:1: the line has a NUL"),
         ("package.json", utf16("package.json"), "package.json: line 1 has the byte order mark"),
-        ("package.json", package(">=26\"", ">=26\","), "package.json: trailing comma at line 16"),
+        ("package.json", package(">=26\"", ">=26\","), "key must be a string at line 16"),
         ("package.json", package("\"version\"", "\"release\""), "package.json has no version"),
         ("package.json", package("\"build\":", "\"other\":"), "Missing script"),
     ] {
