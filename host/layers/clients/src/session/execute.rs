@@ -105,26 +105,22 @@ fn is_unknown(failure: &Failure) -> bool {
     errors::SYNTAX.is(failure) || errors::UNSUPPORTED.is(failure)
 }
 
-/// Names a character that looks like a plain space or like nothing, and may have caused a failure.
-/// Text that was copied from a web page or a word processor often has one.
+/// Names a space without a width, which counts as a letter and so may have caused a failure. Text
+/// that was copied from a web page often has one. A space with a width counts as a blank.
 fn with_odd_space(sql: &str, mut failure: Failure) -> Failure {
     // This class has the errors of syntax and of unknown names.
     if !failure.sqlstate.starts_with("42") || sql.is_ascii() {
         return failure;
     }
-    let is_odd = |c: &char| {
-        !c.is_ascii() && (c.is_whitespace() || matches!(c, '\u{200b}' | '\u{2060}' | '\u{feff}'))
-    };
+    let is_odd = |c: &char| matches!(c, '\u{200b}' | '\u{2060}' | '\u{feff}');
     let all = tokens(sql).unwrap_or_default();
     let mut bare =
         all.iter().filter(|it| !matches!(it.kind, TokenKind::String | TokenKind::Quoted));
     let found = bare.find_map(|token| Some((token.start, token.text.chars().find(is_odd)?)));
 
     if let Some((start, space)) = found {
-        let name = if space == '\u{a0}' { "no-break space" } else { "special space" };
         let (line, code) = (sql[..start].matches('\n').count() + 1, u32::from(space));
-        let hint =
-            format!(". Line {line} has the {name} U+{code:04X}; replace it with a plain space");
+        let hint = format!(". Line {line} has the invisible character U+{code:04X}; remove it");
         failure.message.push_str(&hint);
     }
     failure

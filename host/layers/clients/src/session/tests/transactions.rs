@@ -45,10 +45,10 @@ async fn a_rollback_to_a_savepoint_fails_if_a_write_has_followed_it() {
 }
 
 #[tokio::test]
-async fn an_error_names_a_no_break_space_outside_of_quotes() {
+async fn an_error_names_an_invisible_character_outside_of_quotes() {
     let (_, _, mut session) = session();
-    let failure = session.execute("SHOW\nFULL\u{a0}TABLES").await.unwrap_err();
-    assert!(failure.message.contains("Line 2 has the no-break space U+00A0"), "{failure}");
-    let failure = session.execute("WRONG 'a\u{a0}b'").await.unwrap_err();
-    assert!(!failure.message.contains("U+00A0"), "{failure}");
+    let failure = session.execute("SHOW\nFULL\u{200b} TABLES").await.unwrap_err();
+    assert!(failure.message.contains("Line 2 has the invisible character U+200B"), "{failure}");
+    let failure = session.execute("WRONG 'a\u{200b}b'").await.unwrap_err();
+    assert!(!failure.message.contains("U+200B"), "{failure}");
 }
