@@ -1857,8 +1857,7 @@ pub mod quorate {
     }
     pub mod watch {
         /// The host runs a watched query again when a command writes a key that the query has read. The
-        /// passing of time writes no key, so a query that has called `context.current` runs again each
-        /// second, unless it names a time. The greatest number says that the time does not matter.
+        /// passing of time writes no key, so a query that reads the clock must say when to run it again.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod watch {
             #[used]
