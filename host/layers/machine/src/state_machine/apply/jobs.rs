@@ -1,10 +1,10 @@
 //! Runs the jobs of active modules. See [`crate::state_machine::jobs`].
 
-use quorate_wire::contract::offers_lake;
 use quorate_wire::errors;
 
 use super::entry::command_run;
 use super::host::{Host, outcome};
+use crate::contract::offers_lake;
 use crate::state_machine::jobs;
 use crate::state_machine::place::{Active, Place};
 use crate::state_machine::registry::Registry;
