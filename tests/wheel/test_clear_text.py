@@ -5,7 +5,6 @@ import subprocess
 from pathlib import Path
 
 import pytest
-
 import quorate
 
 # Nothing is sent: each client checks its addresses first.
