@@ -83,9 +83,9 @@ fn assert_needs_files(lake: &mut Lake, commit: &Value, locations: &[&str]) {
         let content = lake.client.harness.documents.get(location).unwrap().to_vec();
         lake.client.harness.documents.remove(location);
         assert_eq!(lake.client.refused("POST", ORDERS, commit).0, 503, "{location}");
-        lake.client.harness.documents.put(*location, "damaged");
+        lake.client.harness.documents.put(location, "damaged");
         assert_eq!(lake.client.refused("POST", ORDERS, commit).0, 503, "{location}");
-        lake.client.harness.documents.put(*location, content);
+        lake.client.harness.documents.put(location, content);
     }
 
     lake.client.harness.documents.put(locations[0], "damaged");
