@@ -3,9 +3,13 @@
 //! The host runs a watched query again each second if that has fetched its context. The time is a
 //! plain field, so only the source shows whether a query reads it. In doubt, the query does.
 
+use std::cell::OnceCell;
+use std::path::PathBuf;
+
 use syn::{FnArg, Item, ItemFn, Pat, Type};
 
 use crate::definitions::words;
+use crate::source_files;
 use crate::tables::type_name;
 
 /// The members of `Context` that tell nothing about the time.
@@ -29,18 +33,25 @@ const DEPTH_MAX: usize = 8;
 /// The functions to which a query may pass its context. Names are not resolved, so all functions
 /// with one name count.
 #[derive(Default)]
-pub struct Helpers(Vec<ItemFn>);
+pub struct Helpers {
+    of_service: Vec<ItemFn>,
+    crate_folder: Option<PathBuf>,
+    /// Read at the first need, because parsing a large crate for each service takes minutes.
+    of_crate: OnceCell<Vec<ItemFn>>,
+}
 
 impl Helpers {
-    /// Adds the functions among some items, and those in their `mod`s.
-    pub fn add(&mut self, items: &[Item]) {
-        for item in items {
-            match item {
-                Item::Fn(function) => self.0.push(function.clone()),
-                Item::Mod(module) => module.content.iter().for_each(|(_, inner)| self.add(inner)),
-                _ => {}
-            }
-        }
+    /// Takes the items of a service's `mod`, which stands in no file if another macro has made it.
+    pub fn new(items: &[Item], crate_folder: Option<PathBuf>) -> Self {
+        Self { of_service: functions(items), crate_folder, of_crate: OnceCell::new() }
+    }
+
+    fn named(&self, name: &str) -> Vec<&ItemFn> {
+        let of_crate = self.of_crate.get_or_init(|| {
+            let files = self.crate_folder.iter().flat_map(|folder| source_files::read(folder));
+            files.flat_map(|file| functions(&file.items)).collect()
+        });
+        self.of_service.iter().chain(of_crate).filter(|it| it.sig.ident == name).collect()
     }
 
     /// Returns whether a function takes a `&Context`, and never reads the time in it.
@@ -71,9 +82,19 @@ impl Helpers {
         }
 
         let Some(name) = called_function(before) else { return false };
-        let helpers: Vec<_> = self.0.iter().filter(|helper| helper.sig.ident == name).collect();
+        let helpers = self.named(name);
         !helpers.is_empty() && helpers.iter().all(|it| self.ignores_clock_within(it, depth - 1))
     }
+}
+
+/// Returns the functions among some items, and those in their `mod`s.
+fn functions(items: &[Item]) -> Vec<ItemFn> {
+    let of_item = |item: &Item| match item {
+        Item::Fn(function) => vec![function.clone()],
+        Item::Mod(module) => module.content.iter().flat_map(|(_, it)| functions(it)).collect(),
+        _ => Vec::new(),
+    };
+    items.iter().flat_map(of_item).collect()
 }
 
 /// Returns the pattern of a parameter that has the type `&Context`.
@@ -108,8 +129,7 @@ mod tests {
 
     #[test]
     fn a_query_ignores_the_clock_only_if_its_context_cannot_reach_code_that_reads_it() {
-        let mut helpers = Helpers::default();
-        helpers.add(&[parse_quote! {
+        let items = [parse_quote! {
             mod helpers {
                 fn check(it: &Context) -> bool { it.may("OPERATE") }
                 fn checked(id: u32, it: &Context) -> bool { id > 0 && check(it) }
@@ -117,7 +137,8 @@ mod tests {
                 fn again(it: &Context) -> u64 { again(it) }
                 fn generic(it: impl Clock) -> u64 { it.now() }
             }
-        }]);
+        }];
+        let helpers = Helpers::new(&items, None);
         for (body, ignores_clock) in [
             ("context.caller.id == row.time_us", true),
             ("helpers::checked(ids[0], context)", true),

@@ -14,7 +14,6 @@ use syn::{
 use crate::call::Call;
 use crate::clock::Helpers;
 use crate::fields::doc;
-use crate::source_files;
 use crate::store::{Store, StoreOptions, conditions};
 use crate::tables::{Table, Tags, add_index, type_name};
 
@@ -47,10 +46,7 @@ pub fn expand(options: TokenStream, item: Item) -> Result<TokenStream> {
     };
     let (mut found, mut results) = (Found::default(), Vec::new());
     let (doc, items) = (doc(&module.attrs), &mut module.content.get_or_insert_default().1);
-    // A `mod` that another macro has made stands in no file.
-    found.helpers.add(items);
-    let folder = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
-    source_files::read(folder.as_ref()).iter().for_each(|file| found.helpers.add(&file.items));
+    found.helpers = Helpers::new(items, std::env::var_os("CARGO_MANIFEST_DIR").map(Into::into));
 
     for item in items.iter_mut() {
         results.push(match item {
