@@ -78,8 +78,7 @@ kubernetes)
     ;;
 security)
     build compile-tests
-    files='access|accounts|closed|connections|greedy|join_token|outsiders|secure_clients|strangers'
-    files+='|tls'
+    files='access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls'
     cargo nextest run --locked --workspace --no-fail-fast \
         -E "binary_id(quorate-tests::it) & test(/^($files)::/)" "$@"
     ;;

@@ -14,12 +14,8 @@ const Entry = t.struct("Entry", {
   changedAt: t.string,
 });
 
-// A table is private. With `visible`, users of the module can SELECT from `my_module.entries`.
-const entries = app.table(1, "entries", {
-  key: { name: t.string },
-  row: Entry,
-  visible: () => true,
-});
+// SELECT reads this table as `my_module.entries`.
+const entries = app.table(1, "entries", { key: { name: t.string }, row: Entry });
 
 /** The name of an entry that has changed. */
 const changed = app.topic("changed", t.string);

@@ -66,19 +66,17 @@ test("a result changes at the earliest time that its query names, also if that f
   assert.deepEqual(state(), ["over"]);
 });
 
-test("a query that names no time runs each second, but only if it reads the clock", () => {
+test("a query that names no time stays stale until its row or the version changes", () => {
   const app = probe();
-  const seconds = watch(app, "new Date().getUTCSeconds()");
-  // Each run would have another LSN.
-  const lsn = watch(app, "context.lsn");
-  assert.equal(lsn().length, 1);
+  const seconds = watch(app, `[new Date().getUTCSeconds(), ${readValue(1)}]`);
+  app.advance(1000);
+  put(app, 2, 5);
+  assert.deepEqual(seconds(), ["0,"]);
   put(app, 1, 5);
   app.advance(1000);
-  assert.deepEqual([seconds(), lsn()], [["0", "1"], []]);
+  assert.deepEqual(seconds(), ["1,5"]);
   app.upgrade();
-  put(app, 1, 6);
-  app.advance(1000);
-  assert.deepEqual(seconds(), ["2"]);
+  assert.deepEqual(seconds(), ["2,5"]);
 });
 
 test("validUntil takes only a time, and has no effect in a command", () => {

@@ -26,16 +26,15 @@ spec:
       authorization:
         credentials: {name: {{ quote . }}, key: token}
       {{- end }}
+      {{- if $.Values.tls.existingSecret }}
       scheme: https
       tlsConfig:
         serverName: {{ include "quorate.host" $ }}
-        {{- if not $.Values.tls.existingSecret }}
+        {{- with $.Values.tls.caKey }}
         ca:
-          secret: {name: {{ include "quorate.caSecret" $ | quote }}, key: ca.crt}
-        {{- else if $.Values.tls.caKey }}
-        ca:
-          secret: {name: {{ quote $.Values.tls.existingSecret }}, key: {{ quote $.Values.tls.caKey }}}
+          secret: {name: {{ quote $.Values.tls.existingSecret }}, key: {{ quote . }}}
         {{- end }}
+      {{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.metrics.prometheusRule }}

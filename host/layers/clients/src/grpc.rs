@@ -37,14 +37,14 @@ use crate::config::Port;
 use crate::proto::client::calls_server::CallsServer;
 use crate::proto::client::client_server::{Client as Service, ClientServer};
 use crate::proto::client::{
-    ChangeKind, ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse,
-    InstallModuleRequest, InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse,
-    SubscribeRequest, SubscribeResponse,
+    ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse, InstallModuleRequest,
+    InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse, SubscribeRequest,
+    SubscribeResponse,
 };
 use crate::session::credentials::CheckedClient;
 use crate::session::{
-    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, incoming,
-    privileges_to_save, require, while_permitted,
+    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, require,
+    while_permitted,
 };
 
 /// The maximum size of a message from a client, in bytes. It leaves room for the payload of the
@@ -58,9 +58,6 @@ const OPEN_MESSAGE_BYTES_MAX: usize = 8 << 10;
 const ANSWER_BYTES_FREE: usize = 4 << 10;
 /// The privileges for a subscription, which shows the rows of all modules.
 const SUBSCRIBE: AllOf = &[SystemPrivilege::Repository];
-/// The privileges that suffice for the changes of the cluster itself, which have no module's rows.
-/// A worker of maintenance learns from them which cluster it works for, and how far that is.
-const FOLLOW_CLUSTER: AllOf = &[SystemPrivilege::Maintain];
 /// The header in the answer to `Subscribe` with [`FrontendServices::recovery_us`].
 pub const RECOVERY_HEADER: &str = "quorate-recovery";
 /// The privileges for the installation of a module.
@@ -212,13 +209,11 @@ impl Service for ClientService {
         &self,
         request: Request<SaveSnapshotRequest>,
     ) -> Result<Response<Self::SaveSnapshotStream>, Status> {
-        let client = client(&request)?;
-        let needed = privileges_to_save(&self.services.logins().accounts(), &client.login.caller);
-        let login = self.permit(&client, needed, "SaveSnapshot").await?;
+        let login = self.permit(&*client(&request)?, SAVE, "SaveSnapshot").await?;
         let time = hold_time(&request)?;
         let begun = self.services.save_backup(request.into_inner().stale, time).await;
         let (parts, hold) = begun.map_err(|failure| status(&failure))?;
-        let mut response = replies(Ok(self.while_allowed(parts, login, needed)))?;
+        let mut response = replies(Ok(self.while_allowed(parts, login, SAVE)))?;
         hold.add_to(response.metadata_mut());
         Ok(response)
     }
@@ -229,18 +224,10 @@ impl Service for ClientService {
         &self,
         request: Request<SubscribeRequest>,
     ) -> Result<Response<Self::SubscribeStream>, Status> {
-        let client = client(&request)?;
-        let is_worker = request.get_ref().kinds == [i32::from(ChangeKind::Cluster)]
-            && self
-                .services
-                .logins()
-                .accounts()
-                .may(&client.login.caller, SystemPrivilege::Maintain);
-        let needed = if is_worker { FOLLOW_CLUSTER } else { SUBSCRIBE };
-        let login = self.permit(&client, needed, "Subscribe").await?;
+        let login = self.permit(&*client(&request)?, SUBSCRIBE, "Subscribe").await?;
         let changes = self.services.subscribe(request.into_inner()).await;
         let mut response: Response<Self::SubscribeStream> =
-            replies(changes.map(|changes| self.while_allowed(changes, login, needed)))?;
+            replies(changes.map(|changes| self.while_allowed(changes, login, SUBSCRIBE)))?;
         if let Some(us) = self.services.recovery_us() {
             response.metadata_mut().insert(RECOVERY_HEADER, us.into());
         }
@@ -447,7 +434,7 @@ mod tests {
         fake.close(&[DB_ADMIN]);
         let refused = client.save_snapshot(by(etl, SaveSnapshotRequest::default())).await;
         let refused = refused.unwrap_err();
-        assert!(refused.message().contains("the BACKUP privilege"), "{refused}");
+        assert!(refused.message().contains("the GRANT privilege"), "{refused}");
         fake.close(&[]);
         let module = tokio_stream::iter([InstallModuleRequest::default()]);
         let refused = client.install_module(by(etl, module)).await.unwrap_err();

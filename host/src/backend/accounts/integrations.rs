@@ -48,15 +48,9 @@ impl Services {
                 };
                 groups.sort_by_key(|group| &group.name);
                 let row = |group: &Group| {
-                    let roles = role_names(accounts, group).join(", ");
-                    vec![
-                        group.name.as_str().into(),
-                        roles.into(),
-                        mapped_for(accounts, group).into(),
-                    ]
+                    vec![group.name.as_str().into(), role_names(accounts, group).join(", ").into()]
                 };
-                let columns = ["Group", "Roles", "Integration"];
-                return listed(&columns, groups.into_iter().map(row).collect());
+                return listed(&["Group", "Roles"], groups.into_iter().map(row).collect());
             }
             IntegrationStatement::ShowGrants(name) => {
                 if !accounts.groups_of(&caller).iter().any(|group| group.name == name) {
@@ -134,12 +128,6 @@ pub(super) fn grant_row(accounts: &Accounts, owner: &str, group: &Group) -> Vec<
     let (roles, group) = (role_names(accounts, group), group.name.clone());
     let grant = IntegrationStatement::GrantRoles { revoke: false, roles, group };
     vec![owner.into(), Value::Null, grant.to_string().into()]
-}
-
-/// Returns the name of the integration that a group was mapped for.
-fn mapped_for<'a>(accounts: &'a Accounts, group: &Group) -> Option<&'a str> {
-    let (id, _) = accounts.find_group(&group.name)?;
-    Some(&accounts.integrations().get(&accounts.integration_of_group(id)?)?.name)
 }
 
 fn role_names(accounts: &Accounts, group: &Group) -> Vec<String> {

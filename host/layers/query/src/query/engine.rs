@@ -90,7 +90,6 @@ fn open(
         let source = Source {
             relations: relations.clone(),
             relation: relation.clone(),
-            has_data: plan.has_data,
             guard: guard.clone(),
         };
         table::register(&connection, &rewrite::table_name(*index), source)?;

@@ -37,7 +37,6 @@ pub use crate::state::records::branches::{
 pub mod command;
 mod documents;
 pub mod layer;
-pub mod reverted;
 mod rights;
 mod store;
 

@@ -171,9 +171,7 @@ impl<'a> Access<'a> {
 
     /// Returns whether the caller may work on the tasks of maintenance.
     pub fn maintains(&self) -> bool {
-        self.is_full
-            || self.may_system(SystemPrivilege::Operate)
-            || self.may_system(SystemPrivilege::Maintain)
+        self.is_full || self.may_system(SystemPrivilege::Operate)
     }
 
     /// Returns whether the caller has a privilege on the cluster.

@@ -281,8 +281,7 @@ impl Run<'_> {
         let Some(active) = active.cloned() else {
             return self.dispatch(leader, context.clone(), action, guest);
         };
-        let level = self.registry.level;
-        let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context, level);
+        let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
         if let Some(refusal) = answers.admit(key, &self.registry.timekeeping)? {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
@@ -296,7 +295,7 @@ impl Run<'_> {
             _ => is_final(may_repeat, &ended.outcome),
         };
         if ended.author == Author::Module && is_answered {
-            let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context, level);
+            let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
             answers.keep(key, &ended.outcome)?;
         }
         Ok(ended)
