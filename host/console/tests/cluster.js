@@ -78,6 +78,19 @@ export const python = (...words) => pythonIn(setting("CLIENTS"), words);
  */
 export const pythonWithDuckdb1 = (...words) => pythonIn(setting("TOOLS"), words);
 
+// DuckDB prints a progress bar among the results once a query has run for two seconds.
+const PRINT_ROWS = `
+import duckdb, json, sys
+duckdb.sql("SET enable_progress_bar = false")
+print(json.dumps(duckdb.sql(sys.argv[1]).fetchall(), default=str))`;
+
+/**
+ * Runs a script in DuckDB, and returns the rows of its last statement.
+ * @param {string} script
+ * @returns {Promise<unknown[][]>}
+ */
+export const duckdbRows = async (script) => JSON.parse(await python("-c", PRINT_ROWS, script));
+
 /**
  * Returns the first one of enough free ports. The port after them stays taken until this process
  * ends, so that a test file that runs at the same time chooses others.

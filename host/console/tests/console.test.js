@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { launch, Tab } from "./browser.js";
 import { hasMenu, readsChanges } from "./changes.js";
-import { Cluster, eventually, python, setting } from "./cluster.js";
+import { Cluster, duckdbRows, eventually, python, setting } from "./cluster.js";
 import { showsHolds } from "./holds.js";
 import { fill, HOSTILE, HOSTILE_NAME, HOSTILE_TEXT } from "./lake.js";
 import { showsLogs } from "./logs.js";
@@ -437,11 +437,7 @@ step("the lines for PyIceberg and DuckDB read the table", async () => {
   const lines = async (/** @type {string} */ engine) =>
     (await tab.lines(engine)).replace(/(?<=["'])TOKEN/, `${token}`);
   assert.equal(await python("-c", `${await lines("PyIceberg")}\nprint(table.scan().count())`), "3");
-  const count = `
-import duckdb, sys
-duckdb.sql("SET enable_progress_bar = false")
-print(len(duckdb.sql(sys.argv[1]).fetchall()))`;
-  assert.equal(await python("-c", count, await lines("DuckDB")), "3");
+  assert.equal((await duckdbRows(await lines("DuckDB"))).length, 3);
 });
 
 step("a person logs in through the identity provider, with the roles of her group", async () => {

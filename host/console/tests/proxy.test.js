@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { launch, Tab } from "./browser.js";
-import { Cluster, eventually, python } from "./cluster.js";
+import { Cluster, duckdbRows, eventually, python } from "./cluster.js";
 import { manualBlock, startNginx } from "./nginx.js";
 
 const cluster = new Cluster();
@@ -74,8 +74,7 @@ test("a person logs in by password, and the lines of the console connect both en
   const [[, , token]] = await cluster.sql("CREATE TOKEN FOR etl");
   const script = `INSTALL httpfs; LOAD httpfs; SET ca_cert_file = '${file("lake.crt")}';
     ${(await tab.lines("DuckDB")).replace("'TOKEN'", `'${token}'`)}`;
-  const read = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall())";
-  assert.equal(await python("-c", read, script), "[(1,), (2,), (3,)]");
+  assert.deepEqual(await duckdbRows(script), [[1], [2], [3]]);
   tab.assertQuiet();
   await tab.page.context().close();
 });

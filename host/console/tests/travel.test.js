@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster, eventually, python, pythonWithDuckdb1 } from "./cluster.js";
+import { Cluster, duckdbRows, eventually, pythonWithDuckdb1 } from "./cluster.js";
 import { visit } from "./visit.js";
 
 const cluster = new Cluster();
@@ -80,8 +80,7 @@ test("a point in time stays while the user browses and searches, and offers no c
   await tab.shoot("moment");
   await follow("Connect");
   const lines = await tab.lines("DuckDB");
-  const count = "import duckdb, sys; print(len(duckdb.sql(sys.argv[1]).fetchall()))";
-  assert.equal(await python("-c", count, lines.replace(" LIMIT 10", "")), "3150");
+  assert.equal((await duckdbRows(lines.replace(" LIMIT 10", ""))).length, 3150);
   await tab.type("Search tables", "products");
   await shows(tab.page.getByRole("treeitem"), ["lake@last_week", "shop", "products"]);
   await follow("products");
