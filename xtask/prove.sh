@@ -78,7 +78,8 @@ kubernetes)
     ;;
 security)
     build compile-tests
-    files='access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls'
+    files='access|accounts|closed|connections|greedy|join_token|outsiders|secure_clients|strangers'
+    files+='|tls'
     cargo nextest run --locked --workspace --no-fail-fast \
         -E "binary_id(quorate-tests::it) & test(/^($files)::/)" "$@"
     ;;

@@ -68,7 +68,8 @@ install_version() { # machine, version
         die "version $2 cannot be installed: $(cat "$work/dpkg.log")"
 }
 sql() { # machine, statements
-    mariadb --no-defaults -h "127.0.0.1$1" -P 9030 -u root --batch --skip-column-names -e "$2"
+    MYSQL_PWD=$(cat "$work/1/system/var/lib/quorate/meta/secrets/root.password") \
+        mariadb --no-defaults -h "127.0.0.1$1" -P 9030 -u root --batch --skip-column-names -e "$2"
 }
 until_ok() { # command: repeats it for up to a minute
     for _ in $(seq 300); do
@@ -98,11 +99,13 @@ done
 say "start a cluster"
 on 1 systemctl enable --now quorate
 for number in 2 3; do
-    sql 1 "ALTER SYSTEM ADD FOLLOWER '127.0.0.1$number:9010'"
-    echo QUORATE_HELPER=127.0.0.11:9010 >>"$work/$number/system/etc/default/quorate"
+    token=$(sql 1 "ALTER SYSTEM ADD FOLLOWER '127.0.0.1$number:9010'" | cut -f 2)
+    printf '%s\n' QUORATE_HELPER=127.0.0.11:9010 "QUORATE_JOIN_TOKEN=$token" \
+        >>"$work/$number/system/etc/default/quorate"
     on "$number" systemctl enable --now quorate
 done
 until_ok is_whole
+on 2 quorate sql --endpoints 127.0.0.12 'SELECT 1' >/dev/null || die "a command finds no password"
 [ quorate = "$(on 1 stat -c %U "/proc/$(process 1)")" ] || die "the frontend runs as another user"
 
 say "upgrade one frontend after the other, while a client writes"

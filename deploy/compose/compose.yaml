@@ -1,9 +1,11 @@
 # An Iceberg catalog to try out: one frontend, and MinIO for the tables. In this folder, run
 #
-#   docker compose up
+#   docker compose up --detach
+#   docker compose cp quorate:/var/lib/quorate/meta/secrets/ca.crt .
+#   docker compose cp quorate:/var/lib/quorate/meta/secrets/root.password .
 #
-# Engines on this machine use http://127.0.0.1:8181, the warehouse `lake` and the credential
-# `root:quorate`. They get the keys of MinIO from the catalog. These passwords are no secrets, so
+# Engines on this machine use https://127.0.0.1:8181 with that CA, the warehouse `lake` and the
+# credential `root:PASSWORD`. They get the keys of MinIO from the catalog. Those are no secrets, so
 # the ports are open for this machine only. module.yaml runs your own module instead.
 name: quorate
 
@@ -36,7 +38,6 @@ services:
     depends_on:
       minio: {condition: service_healthy}
     environment:
-      QUORATE_ROOT_PASSWORD_FILE: /run/secrets/root.password
       QUORATE_ENGINE_KEYS_FILE: /run/secrets/engine.keys
       QUORATE_TRUSTED_NETWORKS: 10.0.0.0/8;172.16.0.0/12;192.168.0.0/16
       QUORATE_HTTP_HOSTS: quorate
@@ -46,12 +47,12 @@ services:
       AWS_REGION: us-east-1
       AWS_ACCESS_KEY_ID: quorate
       AWS_SECRET_ACCESS_KEY: quorate-minio
-    secrets: [root.password, engine.keys]
+    secrets: [engine.keys]
     ports: ["127.0.0.1:8181:8181", "127.0.0.1:9030:9030", "127.0.0.1:8030:8030"]
     volumes: ["catalog:/var/lib/quorate"]
     tmpfs: [/tmp]
     healthcheck:
-      test: [CMD, quorate, sql, --password-file, /run/secrets/root.password, SHOW CATALOGS]
+      test: [CMD, quorate, sql, SHOW CATALOGS]
       interval: 30s
       start_period: 2m
       start_interval: 1s
@@ -61,19 +62,18 @@ services:
     <<: *quorate
     depends_on:
       quorate: {condition: service_healthy}
-    # Without TLS, the command sends a password only to its own machine.
-    network_mode: service:quorate
-    secrets: [root.password]
+    volumes: ["catalog:/var/lib/quorate:ro"]
     command:
       - sql
-      - --password-file=/run/secrets/root.password
+      - --endpoints=https://quorate:9020
+      - --ca-file=/var/lib/quorate/meta/secrets/ca.crt
+      - --password-file=/var/lib/quorate/meta/secrets/root.password
       - >-
         CREATE EXTERNAL CATALOG IF NOT EXISTS lake PROPERTIES ("type" = "iceberg",
         "iceberg.catalog.warehouse" = "s3://lake/tables",
         "iceberg.catalog.vended-credentials-enabled" = "true")
 
 secrets:
-  root.password: {file: root.password}
   engine.keys: {file: engine.keys}
 
 volumes:

@@ -2,10 +2,13 @@
 #
 #   QUORATE_MODULE=/path/to/your.wasm docker compose -f module.yaml up
 #
-# A service takes calls at http://127.0.0.1:8181/modules/NAME, and the console is at
-# http://127.0.0.1:8030. The user is `root`, with the password `quorate`. That is no secret, so the
-# ports are open for this machine only. Only the first start reads the file: to replace the module,
-# publish the new one.
+# A service takes calls at https://127.0.0.1:8181/modules/NAME, and the console is at
+# https://127.0.0.1:8030. These commands fetch the CA and the password of `root`:
+#
+#   docker cp quorate-module-quorate-1:/var/lib/quorate/meta/secrets/ca.crt .
+#   docker cp quorate-module-quorate-1:/var/lib/quorate/meta/secrets/root.password .
+#
+# Only the first start reads the module's file: to replace the module, publish the new one.
 name: quorate-module
 
 services:
@@ -19,11 +22,9 @@ services:
     security_opt: ["no-new-privileges:true"]
     environment:
       QUORATE_MODULE: /etc/quorate/module.wasm
-      QUORATE_ROOT_PASSWORD_FILE: /run/secrets/root.password
       QUORATE_TRUSTED_NETWORKS: 10.0.0.0/8;172.16.0.0/12;192.168.0.0/16
       QUORATE_HTTP_HOSTS: quorate
       QUORATE_STORAGE_KEYS_FROM_METADATA: "false"
-    secrets: [root.password]
     ports:
       - 127.0.0.1:8181:8181
       - 127.0.0.1:9030:9030
@@ -37,13 +38,10 @@ services:
         read_only: true
     tmpfs: [/tmp]
     healthcheck:
-      test: [CMD, quorate, status, --password-file, /run/secrets/root.password]
+      test: [CMD, quorate, status]
       interval: 30s
       start_period: 2m
       start_interval: 1s
-
-secrets:
-  root.password: {file: root.password}
 
 volumes:
   state:

@@ -374,8 +374,9 @@ void qr_declare_space(uint32_t effect);
 
 /* ---- watch ----------------------------------------------------------------------------------- */
 
-/* Says when the result of a watched query may change: see `wit/deps/watch`. A module that calls it
- * needs level 9. */
+/* Says when the result of a watched query may change: see `wit/deps/watch`. Without it, a query
+ * that has called `qr_current` runs again each second. Pass `UINT64_MAX` if the result does not
+ * depend on the time. A module that calls it needs level 9. */
 __attribute__((import_module("quorate:watch/watch@0.6.0"), import_name("valid-until")))
 void qr_valid_until(uint64_t time_us);
 

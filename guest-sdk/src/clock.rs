@@ -2,7 +2,8 @@
 //! needs release 0.4.0 and level 7; other modules do not import them.
 //!
 //! If all clocks of a cluster leap ahead, nothing can tell whether they are right. The host then
-//! *pauses* deletion for a day. A module that deletes by age should wait too:
+//! *pauses* deletion for a day, and a job waits if only the leap has made it due. Other code that
+//! deletes by age, such as a command, should wait too:
 //!
 //! ```
 //! # use quorate_guest::{Failure, WriteStore, clock};

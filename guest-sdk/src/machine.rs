@@ -300,8 +300,9 @@ impl Context {
     }
 
     /// Says that the result of a query may change at this time, in microseconds since 1970. The
-    /// host then runs a watched query again. Without it, a watched query that reads
-    /// [`time_us`](Self::time_us) keeps its result until a command writes a row that it has read.
+    /// host then runs a watched query again. Without it, a watched query that may read
+    /// [`time_us`](Self::time_us) runs again each second. `u64::MAX` says that the result does not
+    /// depend on the time.
     ///
     /// The earliest of several times counts, also if the query then fails. In a query that nobody
     /// watches, and in any other function, the call has no effect. A module that has this call

@@ -194,13 +194,14 @@ impl<'a> Tokens<'a> {
 }
 
 fn is_letter(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || matches!(letter, '_' | '$') || !letter.is_ascii()
+    let is_foreign = !letter.is_ascii() && !letter.is_whitespace();
+    letter.is_ascii_alphanumeric() || matches!(letter, '_' | '$') || is_foreign
 }
 
 /// Skips spaces and comments. Stops at a comment that is not closed.
 fn skip(mut text: &str) -> &str {
     loop {
-        text = text.trim_ascii_start();
+        text = text.trim_start();
         // Without a space, two dashes are two minus signs.
         let dashes = text.strip_prefix("--").filter(|tail| !tail.starts_with(|next| next > ' '));
         if let Some(line) = dashes.or_else(|| text.strip_prefix('#')) {

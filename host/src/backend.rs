@@ -240,10 +240,11 @@ impl Backend for Services {
         name: Option<&str>,
     ) -> Result<Option<Application>, Failure> {
         let view = self.cluster.machine().view();
-        let module = &choice::chosen(&view, caller, name)?.module;
-        let Description { name, version, .. } = module.description();
+        let active = choice::chosen(&view, caller, name)?;
+        let Description { name, version, guarded, .. } = active.module.description();
         let (name, version) = (name.clone(), version.clone());
-        Ok(module.api().cloned().map(|api| Application { name, version, api }))
+        let has_grant = !guarded || permission::check_grant(&view, caller, active).is_ok();
+        Ok(active.module.api().cloned().map(|api| Application { name, version, api, has_grant }))
     }
 
     fn has_post_route(

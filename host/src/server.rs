@@ -12,6 +12,7 @@ mod backups;
 mod budget;
 mod client_runtime;
 mod clock;
+mod closed;
 pub mod doctor;
 mod engine;
 mod enter;
@@ -39,6 +40,7 @@ mod tuning;
 
 pub use apply::DurableApplier;
 pub use budget::{child_exceeds_memory, release_memory};
+pub use closed::{check_closed, is_closed};
 pub use enter::user;
 pub use error::{RequiredAction, StartError};
 pub use identity::configure;

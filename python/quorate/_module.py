@@ -20,7 +20,7 @@ from quorate._module_http import Request
 from quorate._module_json import QUOTED_WIDE_DIGITS, encoded
 from quorate._module_session import Session, Sessions
 from quorate._module_watch import Watch
-from quorate.errors import QuorateError
+from quorate.errors import OutcomeUnknown, QuorateError
 
 TIMEOUT_SECONDS = 30.0
 BATCH = "batch.json"
@@ -46,12 +46,14 @@ class Module:
         token: str | Callable[[], str] | None = None,
         ca_file: str | PathLike[str] | None = None,
         cert_file: str | PathLike[str] | None = None,
+        insecure: bool = False,
     ) -> None:
         """For a program that cannot reach the console: each `url` is that of a `rest_port`.
 
         The other arguments are those of `connect`. Nothing is sent before the first call.
         """
-        self._begin(Cluster.of(url, user, password, token, ca_file, cert_file), name)
+        cluster = Cluster.of(url, user, password, token, ca_file, cert_file, insecure=insecure)
+        self._begin(cluster, name)
 
     @classmethod
     def _of(cls, cluster: Cluster, name: str) -> Module:
@@ -169,8 +171,16 @@ class Module:
 
         # A query gets a key too, because a hot swap can make it a command.
         kind: Kind = "read" if name in description.queries else "command"
-        with session.keys.headers(self._key) as headers:
-            return Attempts(session.route, Request(f"/{name}", body, headers), kind, deadline).run()
+        while True:
+            try:
+                with session.keys.headers(self._key) as headers:
+                    request = Request(f"/{name}", body, headers)
+                    return Attempts(session.route, request, kind, deadline).run()
+            except _module_keys.KeyExpired as refusal:
+                session.keys.pass_horizon(refusal.horizon)
+                # Only a key with which nothing can have run may be replaced.
+                if refusal.may_have_run or self._key is not None:
+                    raise OutcomeUnknown(str(refusal), key=headers["Idempotency-Key"]) from None
 
 
 def _checked(name: str, kind: str) -> str:

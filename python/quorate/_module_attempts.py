@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import random
 import time
 from collections.abc import Callable
@@ -13,6 +14,7 @@ from quorate import _module_errors
 from quorate._module_errors import CallError
 from quorate._module_frontends import Credentials, Frontends
 from quorate._module_http import Answer, NoAnswer, Request
+from quorate._module_keys import KeyExpired
 from quorate.errors import OutcomeUnknown, Unreachable
 from quorate.login import Login
 
@@ -129,6 +131,8 @@ class Attempts:
             return Success(index, answer, body)
 
         refusal = _module_errors.of_answer(answer.status, body)
+        if refusal.error == "OUTCOME_UNKNOWN" and "horizon" in (members := json.loads(body)):
+            raise KeyExpired(str(refusal), members["horizon"], may_have_run=self._is_in_doubt)
         if _may_pass(answer.status, refusal):
             self._is_in_doubt |= _may_have_run(answer.status, refusal) and self._kind == "command"
             self._route.frontends.leave(index)

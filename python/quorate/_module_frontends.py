@@ -11,10 +11,8 @@ from pathlib import Path
 
 from quorate._module_http import NoAnswer, Port
 from quorate.errors import QuorateError
-from quorate.frontend import EXAMPLE, Frontend, parsed
+from quorate.frontend import EXAMPLE, Frontend, is_exposed, parsed, refuse_exposed
 from quorate.login import Login
-
-LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 
 @dataclass(frozen=True)
@@ -36,6 +34,8 @@ class Cluster:
         token: str | Callable[[], str] | None,
         ca_file: str | PathLike[str] | None,
         cert_file: str | PathLike[str] | None,
+        *,
+        insecure: bool,
     ) -> Cluster:
         """Checks the arguments of `connect`."""
         urls = (url,) if isinstance(url, str) else tuple(url)
@@ -46,14 +46,17 @@ class Cluster:
         if (ca or cert) and any(it.scheme != "https" for it in addresses):
             raise ValueError("ca_file and cert_file need TLS; begin the address with https://")
 
+        if (token or password) and not insecure:
+            refuse_exposed(urls)
+
         if callable(token):
             if user is not None or password is not None:
                 raise ValueError("a token names its user; give either token, or user and password")
-            return Cluster(urls, Login(ca_file=ca, cert_file=cert), token)
-        is_private = all(it.scheme == "https" or it.hostname in LOOPBACK for it in addresses)
+            return Cluster(urls, Login(ca_file=ca, cert_file=cert, insecure=insecure), token)
+        is_private = not any(map(is_exposed, urls))
         if is_private and all(given is None for given in (user, password, token, cert)):
             token = os.environ.get("QUORATE_TOKEN") or None
-        return Cluster(urls, Login(user, password, token, ca, cert))
+        return Cluster(urls, Login(user, password, token, ca, cert, insecure))
 
 
 class Frontends:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from fsspec import AbstractFileSystem
 from pyiceberg.io import S3_SIGNER
-from pyiceberg.io.fsspec import SIGNERS, FsspecFileIO
+from pyiceberg.io.fsspec import SCHEME_TO_FS, SIGNERS, FsspecFileIO, S3RequestSigner, S3V4RestSigner
 from pyiceberg.typedef import Properties
 
 # The event of botocore at which PyIceberg asks for a signature.
@@ -30,12 +31,33 @@ class SignedFileIO(FsspecFileIO):
 
         # Two threads may each make a client. Both clients work, so no lock is needed.
         if self._own_s3 is None:
-            shared = super()._get_fs(scheme, hostname)
-            own = type(shared)(**shared.storage_options, skip_instance_cache=True)
-            signer = SIGNERS[self.properties[S3_SIGNER]](self.properties)
-            own.s3.meta.events.register_last(SIGNING_EVENT, signer)
-            self._own_s3 = own
+            self._own_s3 = self._new_s3(scheme)
         return self._own_s3
+
+    def _new_s3(self, scheme: str) -> AbstractFileSystem:
+        from botocore import UNSIGNED
+
+        # PyIceberg only translates the settings here. If it saw the signer, it would put that on
+        # the shared client, and other catalogs of this process would sign with this login.
+        settings = {name: value for name, value in self.properties.items() if name != S3_SIGNER}
+        shared = SCHEME_TO_FS[scheme](settings)
+        options = shared.storage_options
+        config = options["config_kwargs"] | {"signature_version": UNSIGNED}
+        own = type(shared)(**options | {"config_kwargs": config}, skip_instance_cache=True)
+        own.s3.meta.events.register_last(SIGNING_EVENT, self._new_signer())
+        return own
+
+    def _new_signer(self) -> S3RequestSigner:
+        signer = SIGNERS[self.properties[S3_SIGNER]](self.properties)
+        if isinstance(signer, S3V4RestSigner):
+            # PyIceberg's signer calls the catalog without the catalog's CA and client certificate.
+            # As arguments of each request, they also outrank the variable REQUESTS_CA_BUNDLE.
+            tls: dict[str, Any] = self.properties.get("ssl") or {}
+            client = tls.get("client")
+            cert = (client["cert"], client.get("key")) if client else None
+            session = signer._session
+            session.request = partial(session.request, verify=tls.get("cabundle"), cert=cert)  # type: ignore[method-assign]
+        return signer
 
     def __getstate__(self) -> dict[str, Any]:
         # A pickled client would come back without its signer.

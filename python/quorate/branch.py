@@ -30,6 +30,9 @@ class Branch(Warehouse):
     The end of a `with` block merges the branch and drops it. If the block or the merge fails, the
     lake stays as it was, and the branch stays for a look. If another run replaces the branch, this
     object and its clients fail, and leave the new branch alone.
+
+    A branch from `open_branch` is merged only with a version, a passed `gate` or `merge`. Without
+    these, its block leaves the branch as it is, and fails if the branch was written meanwhile.
     """
 
     def __init__(self, frontend: Frontend, clients: Clients, name: str, with_appends: bool) -> None:
@@ -44,6 +47,8 @@ class Branch(Warehouse):
         self._with_appends = with_appends
         self._reviewed: str | None = None
         self._has_failed_gate = False
+        # For a branch from `open_branch`, its version when it was opened or last merged.
+        self._opened_version: str | None = None
 
     def __enter__(self) -> Branch:
         return self
@@ -59,6 +64,13 @@ class Branch(Warehouse):
         if error is not None:
             log.warning("The branch %s is not merged, and stays for a look.", self.warehouse)
             return
+        if self._opened_version and self._reviewed is None and not self._has_failed_gate:
+            self._check_unwritten()
+            if self.merged is None:
+                return
+            # The block has called `merge` itself. A later write must not be published here.
+            self._reviewed = self._opened_version
+
         # Without a gate too, a write that follows the merge must not go with the branch.
         version = self._reviewed or (self._namesake() or {}).get("Version")
         self.merge()
@@ -142,7 +154,11 @@ class Branch(Warehouse):
         if version is None and self._has_failed_gate:
             raise GateFailed(f"{self.warehouse} is not merged, because its last gate has failed")
         version = self._reviewed if version is None else _versions.tidied(version)
+        # The version is read first, so that no write after the merge counts as merged.
+        row = self._namesake() if self._opened_version and version is None else None
         outcome = Outcome.of(self._in_lake(self._merging(version)))
+        if row is not None:
+            self._opened_version = _versions.after_merge(row["Version"])
         if version is not None:
             self._reviewed = _versions.after_merge(version)
             self._has_failed_gate = False
@@ -169,9 +185,18 @@ class Branch(Warehouse):
         if version is not None and version.removesuffix(_versions.SAME_ROWS) != found:
             why = f"has version {found}, not {version}; review it again"
             raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
-        self._reviewed = version
+        self._reviewed, self._opened_version = version, found
         self.pinned_name = self._pinned(found)
         self.pinned_warehouse = f"{self._clients.name}@{self.pinned_name}"
+
+    def _check_unwritten(self) -> None:
+        """A job whose writes nobody publishes must not end as a success."""
+        if self._row()["Version"] != self._opened_version:
+            raise QuorateError(
+                f"{self.warehouse} has changed since it was opened, and these changes are not "
+                "merged. They stay on the branch. To publish them, call gate() or merge() at the "
+                "end of the block; to keep them there, use the branch without `with`"
+            )
 
     def _pinned(self, version: str) -> str:
         return f"{self.name}{PIN}{version.partition('.')[0]}"

@@ -25,6 +25,7 @@ from quorate.frontend import (
     STATEMENT_SECONDS_MAX,
     Frontend,
     parsed,
+    refuse_exposed,
 )
 from quorate.results import Moment, Outcome, Rows, Tag, moment_text
 from quorate.warehouse import Warehouse
@@ -79,8 +80,9 @@ class Connection(Warehouse):
         """Creates a branch. As a `with` block, it merges on success and stays on failure.
 
         `replace` first discards a branch with this name, such as that of a failed run. The branch
-        begins now or `at` a point in time, and is dropped `expire_after` its last write, such as
-        "1d". `with_appends` lets the merge replay appends over tables that have changed in main.
+        begins now or `at` a point in time. It stays until it is dropped, or for `expire_after` its
+        last write, such as "1d". `with_appends` lets the merge replay appends over tables that have
+        changed in main.
         """
         verb = "CREATE OR REPLACE" if replace else "CREATE"
         statement = f"{verb} BRANCH {self._on_catalog(name)}{_as_of(at)}"
@@ -101,9 +103,10 @@ class Connection(Warehouse):
     def open_branch(
         self, name: str, *, with_appends: bool = False, version: str | None = None
     ) -> Branch:
-        """Returns a branch that exists. Only a `with` block or `merge` merges it.
+        """Returns a branch that exists. Looking at it merges nothing, also in a `with` block.
 
-        With the `version` that `gate` has returned, both fail with 1020 after any later write.
+        A block merges the branch only after a passed `gate`, or with the `version` that `gate` has
+        returned. With a `version`, the block and `merge` fail with 1020 after any later write.
         """
         name = name.removeprefix(f"{self.name}@")
         branch = Branch(self._frontend, self._clients, name, with_appends)
@@ -215,6 +218,7 @@ def connect(
     cert_file: str | PathLike[str] | None = None,
     catalog_url: str | None = None,
     properties: Mapping[str, str] | None = None,
+    insecure: bool = False,
 ) -> Connection:
     """Connects to a cluster. `url` is the address of the console, as in "https://fe1:8030".
 
@@ -225,14 +229,17 @@ def connect(
     key lies beside it. `ca_file` has the CA of the cluster, unless this machine trusts it.
     Without a login, the variable QUORATE_TOKEN counts, over TLS or on this machine. `token` can be
     a function, which a `module` asks again whenever the cluster has refused its last token.
+    A password or token goes to another machine only over TLS, unless `insecure` is true.
 
     The cluster tells the address of its `rest_port`; `catalog_url` replaces that.
     PyIceberg also gets the `properties`, such as "s3.access-key-id".
     """
-    cluster = Cluster.of(url, user, password, token, ca_file, cert_file)
+    cluster = Cluster.of(url, user, password, token, ca_file, cert_file, insecure=insecure)
     if cluster.new_token:
         cluster = replace(cluster, login=replace(cluster.login, token=asked(cluster.new_token)))
     uri = None if catalog_url is None else parsed(catalog_url).geturl()
+    if uri and cluster.login.has_secret and not insecure:
+        refuse_exposed([uri])
 
     failures: list[QuorateError] = []
     # Of several frontends, each gets a short time first, so that a hung one delays little.

@@ -90,10 +90,12 @@ class Frontend:
         is_secure = parts.scheme == "https"
         scheme = "https" if is_secure and facts["rest_tls"] else "http"
         url: str = facts["catalog_url"] or f"{scheme}://{host}:{facts['rest_port']}"
-        if is_secure and urlsplit(url).scheme != "https":
+        is_step_back = is_secure and urlsplit(url).scheme != "https"
+        if is_step_back or (self.login.has_secret and is_exposed(url) and not self.login.insecure):
             raise QuorateError(
                 f"the cluster serves its catalog without TLS, at {url}; turn on TLS for rest_port. "
-                "To send your login there anyway, give that address to connect() as catalog_url"
+                "To send your login there anyway, give that address to connect() as catalog_url, "
+                "with insecure=True"
             )
         return url
 
@@ -159,6 +161,22 @@ def is_loopback(host: str) -> bool:
         return ip_address(host).is_loopback
     except ValueError:
         return host == "localhost"
+
+
+def is_exposed(url: str) -> bool:
+    """Tells whether the network can read the requests to an address."""
+    parts = urlsplit(url)
+    return parts.scheme != "https" and not is_loopback(parts.hostname or "")
+
+
+def refuse_exposed(urls: Sequence[str]) -> None:
+    """Keeps a password or token from crossing the network in clear text."""
+    for url in urls:
+        if is_exposed(url):
+            raise ValueError(
+                f"{url} is another machine, and without TLS the password or token could be read on "
+                "the way; begin the address with https://, or pass insecure=True"
+            )
 
 
 def _distinct(names: Sequence[str]) -> list[str]:

@@ -17,6 +17,8 @@ class Login:
     token: str | None = field(default=None, repr=False)
     ca_file: Path | None = None
     cert_file: Path | None = None
+    #: True if a password or token may go to another machine without TLS.
+    insecure: bool = False
 
     def __post_init__(self) -> None:
         if self.token is None:
@@ -33,6 +35,10 @@ class Login:
         if self.user is None and self.password is None:
             return None
         return "root" if self.user is None else self.user, self.password or ""
+
+    @property
+    def has_secret(self) -> bool:
+        return bool(self.token or self.password)
 
     @property
     def key_file(self) -> Path | None:

@@ -24,6 +24,7 @@ COMMAND_SECONDS = 300
 OWN_SECRETS = {
     "rootPassword": {"existingSecret": "root", "key": "word"},
     "clusterSecret": {"existingSecret": "shared"},
+    "tls": {"caSecret": "authority"},
     "storageKeys": {"existingSecret": "storage"},
     "engineKeys": {"existingSecret": "engines"},
     "webhooks": {"existingSecret": "receivers"},
@@ -173,7 +174,11 @@ class Chart(unittest.TestCase):
         self.install()
         conf = self.conf()
         self.assertEqual(conf["root_password_file"], "/etc/quorate/secrets/root.password")
-        self.assertEqual(conf["public_metrics"], "false")
+        self.assertEqual((conf["public_metrics"], conf["insecure"]), ("false", "false"))
+        key = self.secret("quorate-ca", "ca.key")
+        self.assertIn("PRIVATE KEY", key)
+        self.install(stopDelaySeconds=9)
+        self.assertEqual(self.secret("quorate-ca", "ca.key"), key)
         self.assertEqual(self.get("service")["spec"]["type"], "ClusterIP")
         own, others = self.get("networkpolicy")["spec"]["ingress"]
         labels = self.template()["metadata"]["labels"]
@@ -300,7 +305,7 @@ class Chart(unittest.TestCase):
         self.refuses("sys_log_level", config={"sys_log_level": "info\ntls = off"})
         self.refuses("set either", engineKeys={"text": "a", "existingSecret": "b"})
         self.refuses("set either", webhooks={"text": "a", "existingSecret": "b"})
-        self.refuses("needs TLS", tls={"clientCASecret": "a"})
+        self.refuses("set either", tls={"caSecret": "a", "existingSecret": "b"})
         self.refuses("could not read /metrics", metrics={"serviceMonitor": {"enabled": True}})
 
     def test_values_reach_the_files_and_the_monitoring(self):

@@ -8,9 +8,9 @@ use quorate_tests::lake::{self, Python};
 use quorate_tests::{Ca, Cluster, Ended, Frontend, binary, eventually, run_program};
 
 /// Users and their passwords in these tests.
-type User = (&'static str, &'static str);
-const ROOT: User = ("root", "secret");
-const ETL: User = ("etl", "p w%");
+type User<'a> = (&'a str, &'a str);
+const ROOT: User<'_> = ("root", "secret");
+const ETL: User<'_> = ("etl", "p w%");
 
 /// Creates the user `etl` and gives `root` a password. Waits until all frontends know that.
 fn close(cluster: &Cluster) {
@@ -22,16 +22,16 @@ fn close(cluster: &Cluster) {
 }
 
 /// Runs `quorate` with the password of a user in its environment.
-fn program((_, password): User, arguments: &[&str]) -> Ended {
+fn program((_, password): User<'_>, arguments: &[&str]) -> Ended {
     Ended::of(Command::new(binary()).args(arguments).env("QUORATE_PASSWORD", password))
 }
 
-fn sql(frontend: &Frontend, user: User, statement: &str) -> Ended {
+fn sql(frontend: &Frontend, user: User<'_>, statement: &str) -> Ended {
     program(user, &["sql", "--endpoints", &frontend.rpc(), "--user", user.0, statement])
 }
 
 /// Returns the status and the body of an HTTP GET.
-fn get(frontend: &Frontend, (name, password): User, path: &str) -> (String, String) {
+fn get(frontend: &Frontend, (name, password): User<'_>, path: &str) -> (String, String) {
     let url = format!("http://127.0.0.1:{}{path}", frontend.http_port());
     let mut curl = Command::new("curl");
     curl.args(["-s", "-w", "\n%{http_code}", "-u", &format!("{name}:{password}"), &url]);
@@ -71,18 +71,45 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
     let backup = crate::folder();
     let file = backup.path().join("backup").display().to_string();
     let save = ["snapshot", "save", &file, "--endpoints", &frontend.rpc(), "--user", "etl"];
-    program(ETL, &save).expect(1, &["REPOSITORY"]);
+    program(ETL, &save).expect(1, &["the BACKUP privilege"]);
     let subscribe = ["subscribe", "--endpoints", &frontend.rpc(), "--user", "etl"];
     program(ETL, &subscribe).expect(1, &["Access denied", "REPOSITORY"]);
     // A backup contains the hashes of all passwords.
     sql(frontend, ROOT, "GRANT REPOSITORY ON SYSTEM TO USER etl").expect(0, &[]);
-    program(ETL, &save).expect(1, &["the GRANT privilege"]);
+    program(ETL, &save).expect(1, &["the BACKUP privilege"]);
     sql(frontend, ROOT, "REVOKE REPOSITORY ON SYSTEM FROM USER etl").expect(0, &[]);
 
     sql(frontend, ETL, "SELECT CURRENT_USER()").expect(0, &["'etl'@'%'"]);
     assert_eq!(get(frontend, ETL, "/metrics").0, "200");
     assert_eq!(get(frontend, ROOT, "/api/v1/frontends").0, "200");
     program(ROOT, &["snapshot", "save", &file, "--endpoints", &frontend.rpc()]).expect(0, &[]);
+}
+
+#[test]
+fn a_user_without_a_password_logs_in_at_each_port_with_a_token_only() {
+    let cluster = Cluster::start(1);
+    close(&cluster);
+    let frontend = &cluster.frontends[0];
+    let root = frontend.mariadb().login(ROOT.0, ROOT.1);
+    root.ok("CREATE USER app DEFAULT ROLE db_admin; CREATE USER blank IDENTIFIED BY ''");
+    let grant = |name: &str, secret: &str| {
+        let form = format!("grant_type=client_credentials&client_id={name}&client_secret={secret}");
+        let header = "Content-Type: application/x-www-form-urlencoded\r\n";
+        frontend.ask_with("POST", "/v1/oauth/tokens", header, &form).0
+    };
+
+    for name in ["app", "blank"] {
+        root.login(name, "").error("SELECT 1", "ERROR 1045");
+        assert_eq!(get(frontend, (name, ""), "/metrics").0, "401");
+        sql(frontend, (name, ""), "SELECT 1").expect(1, &["ERROR 1045"]);
+        assert_eq!(grant(name, ""), 401);
+
+        let token = root.ok(&format!("CREATE TOKEN FOR {name}")).column("Token")[0].to_owned();
+        root.login(name, &token).ok("SELECT 1");
+        assert_eq!(get(frontend, (name, &token), "/metrics").0, "200");
+        sql(frontend, (name, &token), "SELECT 1").expect(0, &[]);
+        assert_eq!(grant(name, &token), 200);
+    }
 }
 
 #[test]
@@ -138,7 +165,12 @@ fn a_subscription_ends_when_its_user_loses_the_privilege() {
     close(&cluster);
     let [leader, follower, _] = [0, 1, 2].map(|at| &cluster.frontends[at]);
     // Nothing changes afterwards, so the subscriptions are idle.
-    for change in ["REVOKE REPOSITORY ON SYSTEM FROM USER etl", "DROP USER etl"] {
+    for change in [
+        "REVOKE REPOSITORY ON SYSTEM FROM USER etl",
+        "ALTER USER etl IDENTIFIED BY 'another'",
+        "DROP USER etl",
+    ] {
+        sql(leader, ROOT, "ALTER USER etl IDENTIFIED BY 'p w%'").expect(0, &[]);
         sql(leader, ROOT, "GRANT REPOSITORY ON SYSTEM TO USER etl").expect(0, &[]);
         let mut subscriber = Subscriber::start(follower);
         subscriber.begin();

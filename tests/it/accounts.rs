@@ -45,7 +45,7 @@ fn a_new_cluster_is_closed_before_other_machines_can_reach_it() {
     wait_closed(&first);
     first.log_in("root", ROOT);
     let shown = first.mariadb().ok("CREATE USER jill; SHOW WARNINGS").text;
-    assert!(shown.contains("'jill'@'%' needs no password"), "{shown}");
+    assert!(shown.contains("'jill'@'%' has no password, and logs in only with a token"), "{shown}");
 
     let mut cluster = Cluster::grow(dir.path(), first);
     let second = cluster.add_prepared("FOLLOWER", 0, |next| next.log_in("root", ROOT));
@@ -125,6 +125,10 @@ fn each_statement_of_the_host_needs_its_privilege() {
         }
         root.ok(revoke);
     }
+
+    let opening = "ADMIN SET FRONTEND CONFIG ('login_without_majority_seconds' = '0')";
+    root.ok("GRANT OPERATE ON SYSTEM TO USER jack");
+    jack.error(opening, "the SECURITY privilege(s)");
 
     let install = "INSTALL MODULE FROM '/nowhere.wasm'";
     jack.error(install, "the PLUGIN privilege(s)");
@@ -213,6 +217,21 @@ fn a_revoked_privilege_and_a_dropped_user_reach_open_connections_everywhere() {
     });
     let end = open.finish("SELECT 1");
     assert!(end.contains("ERROR 1045") && end.contains("was dropped"), "{end}");
+}
+
+#[test]
+fn a_new_password_ends_all_connections_with_the_old_one_except_that_which_has_set_it() {
+    let cluster = Cluster::start(1);
+    let root = cluster.frontends[0].mariadb();
+    root.ok(&format!("CREATE USER jack IDENTIFIED BY '{OTHER}'"));
+    let [mut setting, mut other] = [0, 1].map(|_| root.login("jack", OTHER).open());
+    assert_eq!(other.run("SELECT 7 AS seven"), "seven\n7\n");
+
+    setting.run("SET PASSWORD = PASSWORD('second')");
+    assert_eq!(setting.run("SELECT 7 AS seven"), "seven\n7\n");
+    assert!(other.finish("SELECT 1").contains("has a new password"));
+    root.ok("ALTER USER jack IDENTIFIED BY 'third'");
+    assert!(setting.finish("SELECT 1").contains("has a new password"));
 }
 
 /// Texts that nobody may read.
@@ -352,6 +371,12 @@ fn passwords_and_tokens_appear_nowhere() {
     frontend.mariadb().login("jack", OTHER).error("SELECT 1", "ERROR 1045");
     let client = frontend.mariadb();
     let (secrets, lsns) = plant(&client);
+    client.error(&format!("CALL sign_up('bob', '{OTHER}')"), "ERROR");
+    client.error(&format!("PUT bob {OTHER}"), "ERROR");
+    client.ok(&format!("SET @a = '{OTHER}'; SELECT 1 WHERE 'x' = '{OTHER}'"));
+    let methods = client.ok("SHOW ALL AUTHENTICATION");
+    let (slow, fast) = ("CACHING_SHA2_PASSWORD", "MYSQL_NATIVE_PASSWORD");
+    assert_eq!(methods.column("AuthPlugin"), [slow, slow, fast], "only jill has asked for it");
 
     for statement in [
         "SHOW USERS",
@@ -398,6 +423,7 @@ fn passwords_and_tokens_appear_nowhere() {
     let is_refusal = |line: &str| line.contains("|User=jack|") && line.contains("|ErrorCode=1045|");
     assert!(audit.lines().any(is_refusal), "{audit}");
     assert!(audit.contains("|Stmt=CREATE USER 'jack'@'%' IDENTIFIED BY '***'"), "{audit}");
+    assert!(audit.contains("|Stmt=CALL sign_up(..)"), "{audit}");
     secrets.assert_absent("fe.audit.log", audit);
     let log = fs::read(logs.join("fe.log")).expect("there is a log");
     secrets.assert_absent("fe.log", log);

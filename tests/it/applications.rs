@@ -168,8 +168,9 @@ fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_i
     assert_eq!(called.column("guest"), ["ANN"]);
     let select =
         |condition| root.ok(&format!("SELECT seat FROM seats.seats WHERE {condition} ORDER BY 1"));
-    assert_eq!(select("guest = 'ann'").column("seat"), ["7", "8", "9"]);
-    assert_eq!(select("`show` = 'AIDA' AND seat > 7").column("seat"), ["8", "9"]);
+    assert_eq!(select("guest = 'ann'").column("seat"), ["7", "8"]);
+    assert_eq!(select("LOWER(guest) = 'ann'").column("seat"), ["7", "8", "9"]);
+    assert_eq!(select("`show` = 'Aida' AND seat > 7").column("seat"), ["9"]);
     let show = r#"{"genre": "Play", "cents": {}, "is_open": true, "parts": []}"#;
     root.ok(&format!("SET module = 'seats'; CALL announce('aida', '{show}')"));
     let too_much = client.call("fill", &json!({"show": "tosca", "first": 0, "count": 1000}));

@@ -165,19 +165,23 @@ fn the_schedule_needs_the_privileges_for_a_backup_which_the_user_of_the_docs_has
     let statements = docs.split("```sql\n").find(|block| block.starts_with("CREATE USER backup"));
     let statements = statements.and_then(|block| block.split("```").next());
     let root = frontend.mariadb();
-    root.ok(&statements.expect("the docs create the user").replace('…', "a long password"));
+    let token =
+        root.ok(statements.expect("the docs create the user")).column("Token")[0].to_owned();
     root.ok("CREATE USER ops IDENTIFIED BY 'a long password'; GRANT OPERATE ON SYSTEM TO USER ops");
+    let (ops, job) = (root.login("ops", "a long password"), root.login("backup", &token));
 
     let location = set("backup_location", format!("file://{}/saved", dir.path().display()));
     for statement in [&location, &set("backup_keep", 1), &set("backup_interval_seconds", 0)] {
-        let message = root.login("ops", "a long password").error(statement, "ERROR");
-        assert!(message.contains("REPOSITORY"), "{message}");
+        ops.error(statement, "the BACKUP privilege");
+        job.error(statement, "the OPERATE privilege");
     }
+    job.error("CREATE USER boss DEFAULT ROLE db_admin", "the GRANT privilege");
     assert!(!dir.path().join("saved").exists());
 
-    root.login("backup", "a long password").ok(&format!("{location}; SHOW PROC '/backups'"));
+    root.ok("GRANT BACKUP ON SYSTEM TO USER ops");
+    ops.ok(&format!("{location}; SHOW PROC '/backups'"));
     eventually("a backup is taken", || saved(frontend).pop());
-    let text = "$Q snapshot create --user backup; $Q snapshot save - --user backup > /dev/null";
-    let password = [("QUORATE_PASSWORD".to_owned(), "a long password".to_owned())];
+    let text = "$Q backup save - --user backup > /dev/null";
+    let password = [("QUORATE_PASSWORD".to_owned(), token)];
     Ended::of(&mut script(frontend, &password, text)).expect(0, &["can be restored"]);
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::subscribe::Subscriber;
 
-/// A branch expires after seven days.
+/// The branch `work` expires after seven days.
 const EIGHT_DAYS: i64 = 8 * 24;
 const BRANCHES: &str = "SET read_consistency = 'linearizable'; SELECT Name FROM quorate.branches";
 const CHANGE: &str = "ALTER TABLE lake.sales.orders SET ('changed' = 'yes')";
@@ -22,7 +22,7 @@ fn start(dir: &Path, size: usize, hours: i64) -> Cluster {
     lake::create(&cluster, &dir.join("lake"));
     cluster.frontends[0].mariadb().ok("ALTER CATALOG lake SET ('history.retention' = '7d');
          CREATE DATABASE lake.sales; CREATE TABLE lake.sales.orders (id BIGINT);
-         CREATE BRANCH work ON CATALOG lake");
+         CREATE BRANCH work ON CATALOG lake PROPERTIES ('expire-after' = '7d')");
     cluster
 }
 

@@ -91,10 +91,12 @@ fn publish_waits_for_a_voter_that_compiles_unless_a_quorum_is_enough() {
     let dir = crate::folder();
     let cluster = cluster_with_own_folder(dir.path(), 3);
     let first = &cluster.frontends[0];
-    first.mariadb().ok("CREATE USER author; GRANT PLUGIN ON SYSTEM TO USER author");
+    first.mariadb().ok("CREATE USER author IDENTIFIED BY 'x'; GRANT PLUGIN ON SYSTEM TO author");
+    let password = dir.path().join("password").display().to_string();
+    std::fs::write(&password, "x").expect("a test may write files");
     let lock = hold(dir.path(), modules::KV_TWIN);
-    let mut publishers =
-        ["root", "author"].map(|user| publish(first, &["--user", user, modules::KV_TWIN]));
+    let as_author = ["--user", "author", "--password-file", &password, modules::KV_TWIN];
+    let mut publishers = [publish(first, &[modules::KV_TWIN]), publish(first, &as_author)];
     for publisher in &mut publishers {
         publisher
             .read_until(|it| it.starts_with("waiting for") && it.ends_with("compile kv@1.0.1"));

@@ -1,6 +1,7 @@
 //! Runs the commands of `docs/operate/deploy.md` and compares their output with the guide. Loopback
 //! addresses of this machine stand for the guide's machines, so that the ports stay the same.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
@@ -28,6 +29,8 @@ struct Site {
     dir: TempDir,
     /// The loopback network that stands for [`NETWORK`].
     network: String,
+    /// The token that the last `ALTER SYSTEM ADD` has returned.
+    join_token: RefCell<String>,
 }
 
 impl Site {
@@ -40,7 +43,7 @@ impl Site {
         let roots = MACHINES.map(|machine| dir.path().join(machine));
         let meta_dirs = |root: &PathBuf| META_DIRS.map(|folder| root.join(folder));
         let meta_dirs: Vec<_> = roots.iter().flat_map(meta_dirs).collect();
-        Self { _reaper: Reaper::new(&meta_dirs), dir, network }
+        Self { _reaper: Reaper::new(&meta_dirs), dir, network, join_token: RefCell::default() }
     }
 
     fn folder(&self, machine: &str) -> PathBuf {
@@ -59,6 +62,7 @@ impl Site {
         let table = [
             (format!("{NETWORK}0/24"), own),
             (NETWORK.to_owned(), self.network.clone()),
+            ("TOKEN=…".to_owned(), format!("TOKEN={}", self.join_token.borrow())),
             ("/var/".to_owned(), format!("{root}/var/")),
             ("/etc/".to_owned(), format!("{root}/etc/")),
             ("/opt/".to_owned(), format!("{root}/opt/")),
@@ -83,7 +87,9 @@ impl Site {
     }
 
     fn mariadb(&self, machine: &str) -> Mariadb {
-        Mariadb::at(&self.address(machine), 9030)
+        let file = self.folder(MACHINES[0]).join(META_DIRS[0]).join("secrets/root.password");
+        let password = std::fs::read_to_string(file).expect("the founding has written it");
+        Mariadb::at(&self.address(machine), 9030).login("root", password.trim())
     }
 
     /// Runs the blocks of a part of the guide and compares their output.
@@ -149,7 +155,10 @@ impl Site {
         let client = self.mariadb(machine);
         let statements = self.here(text, machine);
         let Some(expected) = expected else {
-            client.ok(&statements);
+            let shown = client.ok(&statements);
+            if shown.text.contains("JoinToken") {
+                self.join_token.replace(shown.column("JoinToken")[0].to_owned());
+            }
             return;
         };
         let expected = self.here(expected, machine);
@@ -282,9 +291,8 @@ fn frontends_are_deployed_checked_restarted_added_and_dropped_as_the_guide_says(
     });
 
     let rest = site.run_through(rest, "rm -r /var");
-    let again = format!("ALTER SYSTEM ADD FOLLOWER \"{}:9010\"", site.address(third));
-    site.mariadb(first).ok(&again);
-    site.shell("systemctl start quorate", third);
+    site.statements(&format!("-- on {first}\nALTER SYSTEM ADD FOLLOWER '{third}:9010';\n"), None);
+    site.shell("echo QUORATE_JOIN_TOKEN=… >> /etc/default/quorate; systemctl start quorate", third);
     site.run(rest);
 }
 

@@ -88,6 +88,7 @@ fn log_files_stay_within_their_share_and_a_refusal_names_them() {
     let logs = dir.path().join("disk/logs");
     let mut frontend = Frontend::new(&dir.path().join("disk/fe"), None, Some(modules::KV));
     frontend.configure("sys_log_dir", logs.display());
+    frontend.configure("log_arguments", true);
     frontend.start_and_wait();
 
     let client = frontend.mariadb();

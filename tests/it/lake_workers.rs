@@ -347,7 +347,25 @@ fn a_command_gets_names_as_arguments_and_a_clean_environment_and_has_a_time_limi
 fn a_worker_apart_deletes_garbage_also_after_the_loss_of_its_frontend() {
     let mut site = Site::start(3, "", false);
     let endpoints: Vec<_> = site.cluster.frontends.iter().map(Frontend::rpc).collect();
+    let docs = include_str!("../../docs/reference/maintenance.md");
+    let recipe = docs.split("```sql\n").find(|block| block.starts_with("CREATE USER worker"));
+    let recipe = recipe.and_then(|block| block.split("```").next()).expect("the docs have it");
+    let token = site.sql().ok(recipe).column("Token")[0].to_owned();
+    for statement in ["SHOW MODULES", "SET GLOBAL query_timeout = 9", "DROP TABLE lake.shop.orders"]
+    {
+        site.sql().login("worker", &token).error(statement, "ERROR 5203");
+    }
+    let run_as_worker = |arguments: &[&str]| {
+        let mut command = Command::new(binary());
+        command.args(arguments).args(["--endpoints", &endpoints[2]]);
+        quorate_tests::Ended::of(command.env("QUORATE_TOKEN", &token))
+    };
+    run_as_worker(&["subscribe"]).expect(1, &["REPOSITORY"]);
+    run_as_worker(&["lake", "check", "lake"]).expect(0, &[]);
+    run_as_worker(&["lake", "clean", "lake"]).expect(0, &[]);
+
     let mut command = Command::new(binary());
+    command.env("QUORATE_TOKEN", &token);
     command.args(["lake", "worker", "--name", "apart", "--lease", "5s", "--endpoints"]);
     let mut worker = Server::start(command.arg(endpoints.join(","))).expect("the program starts");
     let garbage = site.garbage();

@@ -275,6 +275,34 @@ fn a_result_that_depends_on_the_clock_changes_without_a_write() {
 }
 
 #[test]
+fn only_a_query_that_reads_the_clock_runs_each_second_and_a_new_watch_gets_the_present_result() {
+    let cluster = Cluster::start_with(1, Some(modules::BOARD));
+    let (frontend, client) = (&cluster.frontends[0], board(&cluster.frontends[0]));
+    let _of_caller = watch(&client, query("mine", json!({})));
+    let time_of = |answer: &Value| answer.as_u64().unwrap_or_else(|| panic!("{answer}"));
+    let mut clock = watch(&client, query("now", json!({})));
+
+    // Runs of `mine` would double the number.
+    let seconds = |stream: &Watch| time_of(&stream.results["it"]["result"]) / 1_000_000;
+    let (first_second, first_runs) = (seconds(&clock), runs(frontend));
+    while seconds(&clock) < first_second + 4 {
+        clock.next_results();
+    }
+    let used = runs(frontend) - first_runs;
+    let passed = time_of(&client.call("now", &json!({})).body) / 1_000_000 - first_second;
+    assert!(used <= passed + 1, "{used} runs in {passed} s");
+
+    let before_us = time_of(&client.call("now", &json!({})).body);
+    let second = watch(&client, query("now", json!({})));
+    assert!(time_of(&second.results["it"]["result"]) >= before_us);
+
+    client.call("lease", &json!({"id": 1, "ms": 600_000}));
+    let mut is_held = watch(&client, of_id("is_held", 1));
+    client.call("lease", &json!({"id": 1, "ms": 500}));
+    assert_eq!(is_held.next_results(), result(false));
+}
+
+#[test]
 fn a_stream_follows_a_conversion_and_ends_with_its_module_or_its_frontend() {
     let mut cluster = Cluster::start(1);
     let frontend = &cluster.frontends[0];

@@ -35,6 +35,21 @@ fn renamed_logs_are_opened_again_at_a_hangup_and_no_event_is_lost() {
     assert!(text("fe.log").contains("stopped") && !text("old.log").contains("stopped"));
 }
 
+#[test]
+fn a_setting_brings_the_arguments_of_calls_back() {
+    let dir = crate::folder();
+    let (mut frontend, logs) = (Frontend::new(dir.path(), None, None), dir.path().join("log"));
+    frontend.configure("sys_log_dir", logs.display());
+    frontend.configure("log_arguments", true);
+    frontend.start_and_wait();
+    frontend.mariadb().ok("CREATE USER bob IDENTIFIED BY 'hunter2'");
+    frontend.mariadb().error("CALL deposit('bob', 100)", "ERROR");
+    frontend.stop();
+
+    let audit = fs::read_to_string(logs.join("fe.audit.log")).expect("there is an audit log");
+    assert!(audit.contains("CALL deposit('bob', 100)") && !audit.contains("hunter2"), "{audit}");
+}
+
 /// Runs a frontend with `--logconsole`, lets it answer a statement, and stops it.
 fn serve_on_console(frontend: &Frontend, console: impl Into<std::process::Stdio>) {
     let started = frontend.command().arg("--logconsole").stdout(console).spawn();

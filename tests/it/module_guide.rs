@@ -13,6 +13,7 @@ use quorate_tests::guide::{Block, SecondTerminal, blocks, like};
 use quorate_tests::lake::Python;
 use quorate_tests::{Cluster, Ended, author, binary, free_dev_ports, set_up};
 use serde_json::{Value, json};
+pub use versions::token_of;
 
 use crate::applications::ROOT_PASSWORD;
 

@@ -185,7 +185,8 @@ fn the_service_tells_systemd_when_it_serves_lives_and_stops() {
     let [query_port] = free_ports();
     let mut service = Service::start(&package, query_port);
     service.wait_message("READY=1");
-    Mariadb::new(query_port).ok("CREATE DATABASE served");
+    let password = package.text("var/lib/quorate/meta/secrets/root.password");
+    Mariadb::new(query_port).login("root", password.trim()).ok("CREATE DATABASE served");
     service.wait_message("WATCHDOG=1");
     let compiled = files(&package.root().join("var/lib/quorate/meta/modules"), ".module");
     assert_eq!(compiled, [] as [PathBuf; 0], "the program has the machine code of its catalog");

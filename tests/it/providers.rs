@@ -152,7 +152,7 @@ fn a_session_follows_the_grants_of_its_groups(frontend: &Frontend, provider: &Pr
     assert_eq!(own.column("Grants"), ["GRANT 'analysts' TO EXTERNAL GROUP 'readers'"]);
     let of_group = root.ok("SHOW GRANTS FOR EXTERNAL GROUP readers");
     assert_eq!(of_group.column("Grants"), own.column("Grants"));
-    assert_eq!(client.ok("SHOW EXTERNAL GROUPS").rows(), [["readers", "analysts"]]);
+    assert_eq!(client.ok("SHOW EXTERNAL GROUPS").rows(), [["readers", "analysts", "company"]]);
     assert_eq!(client.ok("SHOW SECURITY INTEGRATIONS").text, "");
     client.error("SHOW GRANTS FOR EXTERNAL GROUP 'data-team'", "ERROR 5203");
     client.error("GRANT writers TO EXTERNAL GROUP readers", "ERROR 5203");

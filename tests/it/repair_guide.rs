@@ -55,7 +55,8 @@ impl Machine {
         let ports = Frontend::new(&root.join("unused"), None, None);
         let mut conf = format!(
             "meta_dir = {0}/var/lib/quorate/meta\nsys_log_dir = {0}/var/log/quorate\n\
-             pid_dir = {0}/var/log/quorate/run\nmin_free_disk_bytes = 1000000\nballast_bytes = 0\n",
+             pid_dir = {0}/var/log/quorate/run\nmin_free_disk_bytes = 1000000\nballast_bytes = 0\n\
+             insecure = true\n",
             root.display()
         );
         for (key, port) in PORT_KEYS.iter().zip(ports.ports()) {

@@ -174,7 +174,7 @@ fn a_module_that_loops_everywhere_gets_its_share_and_the_others_go_on() {
         ["EVALUATE LOOP", "SELECT * FROM faulty.pairs"].repeat(12).into_iter().for_each(start);
         eventually("queries loop", || {
             let running = root.ok("SHOW PROCESSLIST").text;
-            (running.contains("EVALUATE LOOP") && running.contains("faulty.pairs")).then_some(())
+            (running.contains("EVALUATE ..") && running.contains("faulty.pairs")).then_some(())
         });
         for number in 0..10 {
             root.ok(&format!(

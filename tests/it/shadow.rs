@@ -167,11 +167,12 @@ fn a_migration_that_fails_on_the_newest_rows_is_an_error_whole_and_in_steps() {
         assert!(!printed.contains("panicking"), "{printed}");
     }
 
-    // The activation would succeed now, although it would have failed before the newest entry.
+    // The activation would succeed now, but not before the newest entry, so nothing is compared.
     client.ok("DELETE migrate@b");
     let shown = client.ok("CHECK MODULE 'faulty@2.0.0' LIMIT 1");
-    assert_eq!(errors(&shown), 0, "{}", shown.text);
+    assert_eq!(errors(&shown), 1, "{}", shown.text);
     assert!(one(&shown, "commands").1.contains("on the earlier state"), "{}", shown.text);
+    assert_eq!(errors(&client.ok("CHECK MODULE 'faulty@2.0.0' LIMIT 0")), 0);
 
     // Only the new module finds this in the present state.
     client.ok("PUT check TRAP 2");

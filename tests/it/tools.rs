@@ -9,8 +9,8 @@ use quorate_tests::{Cluster, Mariadb, eventually};
 fn tools_of_starrocks_get_their_answers() {
     let cluster = Cluster::start(1);
     let root = cluster.frontends[0].mariadb();
-    root.ok("CREATE USER guest");
-    let guest = root.login("guest", "");
+    root.ok("CREATE USER guest IDENTIFIED BY 'secret'");
+    let guest = root.login("guest", "secret");
 
     let version = guest.ok("SELECT CURRENT_VERSION() AS v");
     assert_eq!(version.column("v"), [concat!("3.5.0 quorate-", env!("CARGO_PKG_VERSION"))]);
@@ -99,7 +99,7 @@ fn running_statements_are_listed(root: &Mariadb) {
         let id = listed.rows().first()?[2].to_owned();
         let text = root.run(&format!("SHOW PROC '/current_queries/{id}/sql'")).ok()?;
         let connection = listed.column("ConnectionId")[0].to_owned();
-        (text.rows() == [["SELECT SLEEP(60)"]]).then_some((id, connection))
+        (text.rows() == [["SELECT SLEEP(?)"]]).then_some((id, connection))
     });
     root.ok(&format!("KILL QUERY {connection}"));
     running.join().expect("the client ends");
@@ -110,7 +110,9 @@ fn running_statements_are_listed(root: &Mariadb) {
 fn each_frontend_limits_the_connections_of_a_user() {
     let mut cluster = Cluster::start(2);
     let root = cluster.frontends[0].mariadb();
-    root.ok("CREATE USER jack@'127.0.0.1' PROPERTIES ('max_user_connections' = '1')");
+    root.ok(
+        "CREATE USER jack@'127.0.0.1' IDENTIFIED BY 'x' PROPERTIES ('max_user_connections' = '1')",
+    );
     root.error("SHOW PROC '/global_current_queries'", "ERROR 1235");
     for (value, code) in [
         ("'max_user_connections' = '0'", 1064),
@@ -121,7 +123,7 @@ fn each_frontend_limits_the_connections_of_a_user() {
         root.error(&format!("SET PROPERTY FOR 'jack' {value}"), &format!("ERROR {code}"));
     }
     root.ok("ALTER USER IF EXISTS jill SET PROPERTIES ('max_user_connections' = '2')");
-    let mut own = root.login("jack", "").open();
+    let mut own = root.login("jack", "x").open();
     assert_eq!(own.run("SHOW PROPERTY LIKE 'max%'"), "Key\tValue\nmax_user_connections\t1\n");
     assert!(own.run("SET PROPERTY 'max_user_connections' = '9'").contains("ERROR 5203"));
     assert!(own.run("SHOW PROPERTY FOR root").contains("ERROR 5203"));
@@ -131,7 +133,7 @@ fn each_frontend_limits_the_connections_of_a_user() {
     cluster.frontends[1].start();
     cluster.wait_whole();
     let root = cluster.frontends[1].mariadb();
-    let jack = root.login("jack", "");
+    let jack = root.login("jack", "x");
     let mut first = jack.open();
     first.run("SELECT 1");
     jack.error("SELECT 1", "ERROR 1226");

@@ -7,10 +7,10 @@ fn the_log_names_the_functions_of_a_trap_and_its_statement() {
     let cluster = Cluster::start_with(1, Some(modules::FAULTY));
     let frontend = &cluster.frontends[0];
     // A trap in `apply`, then one in `evaluate`.
-    for statement in ["TRAP", "EVALUATE TRAP"] {
+    for (statement, shown) in [("TRAP", "TRAP"), ("EVALUATE TRAP", "EVALUATE ..")] {
         let before = frontend.log().len();
         frontend.mariadb().error(statement, "1105");
-        let field = format!("statement=\"{statement}\"");
+        let field = format!("statement=\"{shown}\"");
         eventually("the log has the statement and a function of the module", || {
             let log = frontend.log().split_off(before);
             (log.contains(&field) && log.contains("faulty::script::run")).then_some(())

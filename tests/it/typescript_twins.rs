@@ -11,6 +11,7 @@ use quorate_tests::applier::{Applier, request};
 use quorate_tests::builds::numbered;
 use quorate_tests::typescript::TypeScriptProject;
 use quorate_tests::{Cluster, Frontend, eventually, modules};
+use quorate_wire::Api;
 use quorate_wire::layout::INCOMPLETE_INDEXES;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -18,6 +19,7 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use crate::batches::SetOnDrop;
+use crate::module_guide::token_of;
 
 fn twin(dir: &Path, version: &str) -> String {
     TypeScriptProject::of_sources(&dir.join("depot"), "depot").component(version)
@@ -105,7 +107,11 @@ fn both_have_one_description_and_give_the_same_bytes_for_right_and_wrong_calls()
     let [mut rust, mut script] = components.map(|it| Applier::new(it, Codegen::Native));
     assert_eq!(script.module.description(), rust.module.description());
     // The OpenAPI document is made from the interface, which also has the layout.
-    assert_eq!(script.module.api(), rust.module.api());
+    let [mut of_script, of_rust] =
+        [&script, &rust].map(|it| Api::clone(it.module.api().expect("it is a service")));
+    assert!(of_script.visible_tables.keys().eq(of_rust.visible_tables.keys()));
+    of_script.visible_tables.clone_from(&of_rust.visible_tables);
+    assert_eq!(of_script, of_rust, "only the sources of `visible` differ");
 
     let (mut random, mut ends) = (StdRng::seed_from_u64(7), BTreeMap::<_, u32>::new());
     for _ in 0..1500 {
@@ -174,7 +180,7 @@ fn a_script_frees_space_and_reads_an_index_that_is_being_built() {
 fn contents(frontend: &Frontend) -> Vec<String> {
     let selections = [
         "stock",
-        "stock WHERE brand = 'LABEL 3' AND aisle >= 1",
+        "stock WHERE brand = 'label 3' AND aisle >= 1",
         "stock WHERE aisle = 2 AND item = 'item 5'",
         "suppliers",
         "counters",
@@ -263,7 +269,10 @@ fn each_replaces_the_other_under_load_and_through_a_killed_leader() {
         eventually("more calls run", || (sent.load(Ordering::Relaxed) >= goal).then_some(()));
     };
     let swap_to = |frontend: &Frontend, component: &str| {
-        let published = frontend.module(&["publish", "--stamp", "--limit", "400", component]);
+        let publish = ["publish", "--stamp", component, "--limit"];
+        let asked = frontend.module(&[&publish[..], &["0"]].concat());
+        let token = token_of(&asked).expect("`visible` has another source");
+        let published = frontend.module(&[&publish[..], &["400", "--breaking", &token]].concat());
         let told = published.expect(0, &["outcomes: 0 of", "activated"]);
         assert!(!told.contains("outcomes: 0 of 0 ") && !told.contains("WARN"), "{told}");
     };

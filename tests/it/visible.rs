@@ -33,7 +33,7 @@ fn every_frontend_shows_the_same_frontends_and_when_a_dead_one_was_last_heard() 
     });
     let names: Vec<_> = text.text.lines().next().unwrap_or_default().split('\t').collect();
     assert_eq!(names[..16].join(" "), STARROCKS);
-    assert_eq!(names.len(), 31);
+    assert_eq!(names.len(), 32);
     assert_eq!(text.column("Problems"), ["[]"; 3]);
     for (name, value) in [("Join", "true"), ("Alive", "true"), ("IsHelper", "true"), ("ErrMsg", "")]
     {

@@ -38,6 +38,8 @@ STORE_KEYS = {
     "AWS_ALLOW_HTTP": "true",
     "AWS_EC2_METADATA_DISABLED": "true",
 }
+# Names the cluster's CA for `requests`, and so for PyIceberg.
+CA_VARIABLE = "REQUESTS_CA_BUNDLE"
 STEP_SECONDS = 180
 REQUEST_SECONDS = 15
 POLL_SECONDS = 0.5
@@ -65,12 +67,13 @@ def unpack_image(program, folder):
 
 
 def is_refused(port, path, login):
-    url = f"http://{SERVICE}:{port}{path}"
+    url = f"https://{SERVICE}:{port}{path}"
     return requests.get(url, auth=login, timeout=REQUEST_SECONDS).status_code == 401
 
 
 def sql(statement, password):
-    command = f"mariadb --no-defaults -h {SERVICE} -P {QUERY_PORT} -u root -e".split()
+    command = f"mariadb --no-defaults -h {SERVICE} -P {QUERY_PORT} -u root".split()
+    command += [f"--ssl-ca={os.environ[CA_VARIABLE]}", "--ssl-verify-server-cert", "-e"]
     environment = os.environ | {"MYSQL_PWD": password}
     return subprocess.run(
         [*command, statement], env=environment, capture_output=True, text=True, timeout=STEP_SECONDS
@@ -108,7 +111,7 @@ class Proof:
             time.sleep(POLL_SECONDS)
 
     def frontends(self, pod):
-        url = f"http://{pod.address}:{HTTP_PORT}/api/v1/frontends"
+        url = f"https://{pod.host}:{HTTP_PORT}/api/v1/frontends"
         answer = requests.get(url, auth=("root", self.password), timeout=REQUEST_SECONDS)
         assert answer.status_code not in (401, 403), f"{pod.name} refuses root: {answer.text}"
         answer.raise_for_status()
@@ -177,7 +180,7 @@ class Proof:
         assert created.returncode == 0, created.stderr
         self.writer = Writer(
             self.cluster.logs / "writer.log",
-            uri=f"http://{SERVICE}:{REST_PORT}",
+            uri=f"https://{SERVICE}:{REST_PORT}",
             warehouse="lake",
             credential=f"root:{self.password}",
             **{
@@ -208,6 +211,9 @@ class Proof:
         with self.step("install"):
             self.helm(image=IMAGE, storageKeys={"values": STORE_KEYS})
             self.password = cluster.keys("Secret", f"{RELEASE}-root")["password"].decode()
+            ca_file = cluster.logs / "ca.crt"
+            ca_file.write_bytes(cluster.keys("Secret", f"{RELEASE}-ca")["ca.crt"])
+            os.environ[CA_VARIABLE] = str(ca_file)
         cluster.spawn(self.watch_cluster_id)
         names = [pod.name for pod in cluster.current()]
         with self.step("strangers are refused, PyIceberg writes"):

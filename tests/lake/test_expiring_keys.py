@@ -79,7 +79,7 @@ class ExpiringKeys(unittest.TestCase):
         hooks = ['{% do run_query("SELECT max(name) FROM lake.marts.sales") %} SELECT 1'] * 12
         hooks.append(f"SELECT sleep_ms({GRANTED_SECONDS + 1}000)")
         files = {
-            "profiles.yml": profile.replace("http://catalog:8181", admin.uri),
+            "profiles.yml": profile.replace("https://catalog:8181", admin.uri),
             "dbt_project.yml": f"name: shop\nprofile: shop\non-run-start: {hooks}",
             "models/sales.sql": "{{ config(materialized='incremental', unique_key='id') }}"
             "SELECT 2::BIGINT AS id, 'new' AS name",

@@ -4,6 +4,7 @@ import os
 import pickle
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 # s3fs needs another botocore than the other tests, so its folder must come before any import.
 sys.path.insert(0, os.environ["S3FS_FOLDER"])
@@ -11,6 +12,7 @@ sys.path.insert(0, os.environ["S3FS_FOLDER"])
 import quorate
 from clients import COLUMNS, rows
 from pyiceberg.exceptions import SignError
+from pyiceberg.io.fsspec import FsspecFileIO
 
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 SIGNED = {
@@ -46,6 +48,27 @@ class Signers(unittest.TestCase):
         returns.append(rows(4))
 
         self.assertEqual((ids(orders), ids(returns)), ([1, 3], [2, 4]))
+
+    def test_threads_write_their_own_tables_at_once(self):
+        def write(number):
+            table = self.create(f"t{number}", number)
+            table.append(rows(number + 10))
+            return ids(table)
+
+        with ThreadPoolExecutor(4) as pool:
+            found = list(pool.map(write, range(4)))
+
+        self.assertEqual(found, [[number, number + 10] for number in range(4)])
+
+    def test_plain_pyiceberg_in_the_same_process_keeps_its_own_signer(self):
+        orders = self.create("orders", 1)
+        plain = FsspecFileIO(orders.io.properties).new_input(orders.metadata_location)
+
+        returns = self.create("returns", 2)
+
+        self.assertEqual(ids(returns), [2])
+        with plain.open() as file:
+            self.assertEqual(file.read(1), b"{")
 
     def test_two_logins_in_one_process_keep_their_own_privileges(self):
         name = f"{self.space}.orders"

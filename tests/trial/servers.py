@@ -62,6 +62,7 @@ class Cluster:
                 "meta_dir": self.data(frontend),
                 "election_profile": "lan",
                 "ballast_bytes": 0,
+                "insecure": "true",
                 "document_cache_bytes": self.random.choice(CACHE_BYTES),
                 "storage_keys_from_metadata": "false",
                 "lake_webhooks_file": self.folder / "webhooks.conf",

@@ -46,6 +46,7 @@ class Frontend:
 
     def start(self, *arguments):
         settings = self.ports | {"meta_dir": self.folder, "development": "true", "ballast_bytes": 0}
+        settings["insecure"] = "true"
         words = [f"--set={key}={value}" for key, value in settings.items()]
         # All clusters of a test run compile each module once.
         compiled = {"QUORATE_COMPILED_MODULES": str(self.folder.parents[1] / "compiled")}

@@ -50,6 +50,47 @@ def test_a_failed_block_keeps_its_branch_until_a_run_replaces_it(lake, db, table
     assert numbers(lake, table) == [1, 3]
 
 
+def test_a_look_at_a_branch_publishes_nothing(lake, db, table):
+    lake.branch(db).duckdb.sql(f"DELETE FROM lake.{table}")
+    with lake.open_branch(db) as b:
+        assert b.diff()[table].rows_after == 0
+        b.plan_merge()
+    assert (numbers(lake, table), b.merged, db in lake.branches()) == ([1], None, True)
+
+
+def test_a_block_publishes_an_opened_branch_only_with_a_gate_or_a_merge(lake, db, table):
+    lake.branch(db)
+    with pytest.raises(QuorateError, match="not merged"), lake.open_branch(db) as b:
+        append(b, table, 2)
+    assert (numbers(b, table), numbers(lake, table)) == ([1, 2], [1])
+
+    with pytest.raises(QuorateError, match="not merged"), lake.open_branch(db) as b:
+        b.merge()
+        append(b, table, 3)
+    assert (numbers(b, table), numbers(lake, table)) == ([1, 2, 3], [1, 2])
+
+    with lake.open_branch(db) as b:
+        b.gate()
+    assert (numbers(lake, table), db in lake.branches()) == ([1, 2, 3], False)
+
+    lake.branch(db)
+    with lake.open_branch(db) as b:
+        append(b, table, 4)
+        b.merge()
+    assert (numbers(lake, table), db in lake.branches()) == ([1, 2, 3, 4], False)
+
+
+def test_a_second_merge_after_an_undo_fails_and_leaves_the_rows_on_the_branch(lake, db, table):
+    b = lake.branch(db)
+    append(b, table, 2)
+    (restored,) = lake.sql(b.merge().undo)
+    with pytest.raises(QuorateError, match="undone") as refusal:
+        b.merge()
+    assert (refusal.value.code, numbers(b, table), numbers(lake, table)) == (1020, [1, 2], [1])
+    lake.sql(restored["Undo"])
+    assert (b.merge().changed, numbers(lake, table)) == (0, [1, 2])
+
+
 def test_a_block_that_drops_its_branch_merges_nothing(lake, db, table):
     with lake.branch(db) as b:
         append(b, table, 2)

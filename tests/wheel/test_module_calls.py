@@ -164,6 +164,26 @@ def test_the_key_of_an_unknown_outcome_outlives_later_calls(relayed, proxy, seat
     assert refusal.value.error == "KEY_REUSED"
 
 
+def test_only_a_key_that_has_never_been_sent_is_replaced_when_it_is_too_old(relayed, proxy, show):
+    horizon = 5_000_000_000
+    expired = b'{"horizon": %d, "error": "OUTCOME_UNKNOWN", "code": 1105, "message": "too old"}'
+
+    def refuse(request):
+        request.answer(500, expired % horizon)
+
+    proxy.on_post = in_turn(refuse)
+    assert relayed.call("reserve", **seat(show))["guest"] == "ann"
+    first, second = [int(post.headers["Idempotency-Key"].split("-")[1]) for post in proxy.posts]
+    assert first < horizon < second
+
+    proxy.on_post = in_turn(Relayed.lose_answer, refuse, refuse)
+    with pytest.raises(quorate.OutcomeUnknown, match="too old") as unknown:
+        relayed.call("reserve", **seat(show, 8))
+    with pytest.raises(quorate.OutcomeUnknown, match="too old"):
+        relayed.with_options(key=unknown.value.key).call("reserve", **seat(show, 8))
+    assert len(proxy.posts) == 5
+
+
 def test_a_call_that_cannot_have_changed_anything_is_no_unknown_outcome(relayed, proxy, show):
     relayed.call("taken", show=show)
     hasty = relayed.with_options(timeout=SHORT_SECONDS)

@@ -1,6 +1,6 @@
 // Sends a call until it has an answer, with one key and one body for all attempts.
 
-import { describe, hasStatus, OutcomeUnknown, Refused, Unavailable } from "./errors.js";
+import { describe, hasStatus, KeyExpired, OutcomeUnknown, Refused, Unavailable } from "./errors.js";
 import { attemptMs, exchange, isTransient, NotSent, Silence } from "./frontends.js";
 import { Keys, ownKey } from "./keys.js";
 
@@ -90,8 +90,17 @@ export class Calls {
     try {
       key = call.idempotencyKey === undefined ? undefined : ownKey(call.idempotencyKey);
       await this.#takeTurn(scope);
-      key ??= this.#keys.take();
-      return await this.#repeat(scope, call, key, history);
+      for (;;) {
+        key ??= this.#keys.take();
+        try {
+          return await this.#repeat(scope, call, key, history);
+        } catch (error) {
+          // Only a key with which nothing can have run may be replaced.
+          if (!(error instanceof KeyExpired) || history.mayHaveRun) throw error;
+          key.finish(true);
+          key = undefined;
+        }
+      }
     } catch (error) {
       throw key && history.mayHaveRun ? new OutcomeUnknown(key.text, error) : error;
     } finally {
@@ -130,7 +139,7 @@ export class Calls {
    * @param {Key} key
    * @param {History} history
    */
-  async #repeat(scope, { path, body, attemptTimeoutMs }, key, history) {
+  async #repeat(scope, { path, body, idempotencyKey, attemptTimeoutMs }, key, history) {
     const frontends = this.#frontends;
     let silences = 0;
     let isAdmitted = false;
@@ -156,6 +165,12 @@ export class Calls {
         history.mayHaveRun = false;
         return answer;
       } catch (failure) {
+        if (failure instanceof KeyExpired) {
+          // The caller may have sent its own key before.
+          history.mayHaveRun ||= idempotencyKey !== undefined;
+          this.#keys.passHorizon(failure.horizon);
+          throw failure;
+        }
         history.mayHaveRun ||= !hasNotRun(failure);
         scope.signal.throwIfAborted();
         history.failure = failure;

@@ -58,7 +58,7 @@ export class Client {
   #attemptTimeoutMs;
 
   /** @param {api.ConnectOptions} options */
-  constructor({ urls, module, token, timeoutMs, attemptTimeoutMs, onConnectionChange }) {
+  constructor({ urls, module, token, insecure, timeoutMs, attemptTimeoutMs, onConnectionChange }) {
     const list = typeof urls === "string" ? [urls] : urls;
     if (!Array.isArray(list) || list.length === 0) {
       throw new TypeError(
@@ -69,7 +69,9 @@ export class Client {
     if (attemptTimeoutMs !== undefined) {
       this.#attemptTimeoutMs = checkedMs("attemptTimeoutMs", attemptTimeoutMs);
     }
-    this.#frontends = new Frontends(list, checkedName("module", module), new Login(token ?? ""));
+    const login = new Login(token ?? "");
+    const needsPrivacy = Boolean(token) && insecure !== true;
+    this.#frontends = new Frontends(list, checkedName("module", module), login, needsPrivacy);
     this.#calls = new Calls(this.#frontends);
     const firstMs = this.#firstAttemptMs(this.#timeoutMs);
     this.#watches = new Watches(this.#root, this.#frontends, firstMs, onConnectionChange);

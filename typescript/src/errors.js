@@ -15,6 +15,7 @@ export class QuorateError extends Error {
  * @property {number} [code]
  * @property {number} [status]
  * @property {number} [position] that of the failed call in an atomic batch
+ * @property {number} [horizon] the latest date of the keys that the cluster has forgotten
  */
 
 export class Refused extends QuorateError {
@@ -28,6 +29,15 @@ export class Refused extends QuorateError {
     this.code = code;
     this.status = status;
     this.index = position;
+  }
+}
+
+/** The cluster may have forgotten the key. Users meet this only as a `cause`. */
+export class KeyExpired extends Refused {
+  /** @param {Failure & {horizon: number}} failure */
+  constructor(failure) {
+    super(failure);
+    this.horizon = failure.horizon;
   }
 }
 
@@ -45,8 +55,9 @@ export class OutcomeUnknown extends QuorateError {
    * @param {unknown} cause
    */
   constructor(key, cause) {
-    const advice = `Repeat it with the idempotencyKey '${key}'`;
-    super(`the call may have taken effect (${describe(cause)}). ${advice}`, { cause });
+    const advice =
+      cause instanceof KeyExpired ? "" : `. Repeat it with the idempotencyKey '${key}'`;
+    super(`the call may have taken effect (${describe(cause)})${advice}`, { cause });
     this.key = key;
   }
 }
@@ -81,7 +92,9 @@ export function refusalIn(status, body) {
     // A proxy answers with a page, and so does a frontend that lacks the module.
   }
   if (typeof failure?.code === "number" && typeof failure.error === "string") {
-    return new Refused({ ...failure, message: String(failure.message), status });
+    const { horizon } = failure;
+    const known = { ...failure, message: String(failure.message), status };
+    return typeof horizon === "number" ? new KeyExpired({ ...known, horizon }) : new Refused(known);
   }
   const quoted = body.startsWith("<") ? "" : body.trim().slice(0, QUOTED_CHARS_MAX);
   return new Refused({ message: `status ${status}${quoted && `: ${quoted}`}`, status });

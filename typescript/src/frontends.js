@@ -11,6 +11,8 @@ const [PAUSE_MS_MIN, PAUSE_MS_MAX] = [20, 1000];
 const ATTEMPT_MS_MAX = 60_000;
 /** The codes of Node.js for a connection that was never made. A browser does not tell. */
 const NOT_CONNECTED = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
+/** The hosts that mean this machine, as `URL` writes them. */
+const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 
 /** The time limit of an attempt has passed. */
 export class Silence extends NoAnswer {}
@@ -48,6 +50,19 @@ function baseOf(url, module) {
 }
 
 /**
+ * Keeps a token from crossing the network in clear text.
+ * @param {string} base
+ */
+function refuseExposed(base) {
+  const { protocol, hostname, origin } = new URL(base);
+  if (protocol === "https:" || LOOPBACK.test(hostname)) return;
+  throw new TypeError(
+    `${origin} is another machine, and without TLS the token could be read on the way; ` +
+      "begin the URL with https://, or set insecure: true",
+  );
+}
+
+/**
  * @typedef {object} Outgoing
  * @property {string} path within the module
  * @property {string} [body] makes the request a POST
@@ -64,9 +79,11 @@ export class Frontends {
    * @param {readonly string[]} urls
    * @param {string} module
    * @param {Login} login
+   * @param {boolean} needsPrivacy true if no other machine may be called without TLS
    */
-  constructor(urls, module, login) {
+  constructor(urls, module, login, needsPrivacy) {
     this.#bases = urls.map((url) => baseOf(url, module));
+    if (needsPrivacy) this.#bases.forEach(refuseExposed);
     this.login = login;
   }
 

@@ -43,6 +43,8 @@ export interface ConnectOptions {
   module: string;
   /** A cluster whose root has no password needs none. */
   token?: string | TokenSource | undefined;
+  /** Lets the token go to another machine without TLS. */
+  insecure?: boolean | undefined;
   /** The time limit of a call with all its attempts. The default is 30,000. */
   timeoutMs?: number | undefined;
   /**

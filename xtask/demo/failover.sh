@@ -42,7 +42,7 @@ before=$(wc -l <"$work/appends")
 until_ok is_appended $((before + 10)) || die "the cluster did not recover"
 slowest=$(tail -n +"$((before + 1))" "$work/appends" | sort -n | tail -n 1)
 printf 'the slowest append took %s ms, and none failed\n' "$slowest"
-"$program" start --set meta_dir="$work/fe$first/meta" \
+"$program" start --set insecure=true --set meta_dir="$work/fe$first/meta" \
     --set edit_log_port="$(port "$first" 0)" --set rpc_port="$(port "$first" 1)" \
     --set query_port="$(port "$first" 2)" --set http_port="$(port "$first" 3)" \
     --set rest_port="$(port "$first" 4)" >>"$work/fe$first/fe.log" 2>&1 &

@@ -87,13 +87,21 @@ webhooks:
   existingSecret: ""
   key: webhooks.conf
 
-# TLS for clients. Frontends always encrypt their own connections, with the cluster's secret.
+# Permits clients without TLS, and a root without a password.
+insecure: false
+
+# TLS for clients. By default the chart generates a CA once, with which each pod issues and renews
+# its own certificate.
 tls:
+  # A Secret with ca.crt and ca.key, instead of the generated one. `helm template` needs this one or
+  # the next.
+  caSecret: ""
   # A Secret with tls.crt and tls.key, as cert-manager writes it. A renewal needs no restart.
   existingSecret: ""
   # Its entry with the CA, for commands in the pods and for Prometheus. Empty for a public CA.
   caKey: ca.crt
-  # Refuses clients without TLS, except at the port of probes and metrics.
+  # With existingSecret: refuses clients without TLS also with `insecure`, except at the port of
+  # probes and metrics.
   require: true
   # A Secret with ca.crt. A certificate of that CA logs in as the user that it names, also as root.
   clientCASecret: ""

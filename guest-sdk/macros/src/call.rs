@@ -5,6 +5,7 @@ use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 use syn::{Error, FnArg, Ident, ItemFn, Pat, Result, ReturnType, Signature, Type, TypeReference};
 
+use crate::clock::Helpers;
 use crate::fields::{Field, doc, name, write};
 
 /// A function that clients can call.
@@ -25,7 +26,7 @@ enum Parameter {
 }
 
 impl Call {
-    pub fn new(function: &ItemFn, is_command: bool) -> Result<Self> {
+    pub fn new(function: &ItemFn, is_command: bool, helpers: &Helpers) -> Result<Self> {
         let Signature { ident, inputs, output, .. } = &function.sig;
         check_plain(&function.sig)?;
         let parameters = inputs.iter().map(|input| parameter(input, is_command));
@@ -66,6 +67,11 @@ impl Call {
             })
         } else if let Some((function, _)) = &context_free {
             quote!(__service::Run::Query(|_, store, members, form| #function(store, members, form)))
+        } else if helpers.ignores_clock(function) {
+            quote!(__service::Run::Query(|_context, _store, _members, _form| {
+                _context.valid_until(::core::primitive::u64::MAX);
+                #answer
+            }))
         } else {
             quote!(__service::Run::Query(|_context, _store, _members, _form| #answer))
         };

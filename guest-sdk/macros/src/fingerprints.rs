@@ -1,5 +1,6 @@
 //! Hashes the source that gives stored bytes their meaning where no layout describes them: an
-//! encoding by hand, a table outside of the `mod`, and the decoding of jobs without a queue.
+//! encoding by hand, a table outside of the `mod`, and the decoding of jobs without a queue. Also
+//! hashes the source that decides who sees a row.
 //!
 //! The host asks for the approval token if such a hash changes. Where the macro recognises the
 //! code, its hash covers the [definitions](crate::definitions) that this code uses, so that other
@@ -12,7 +13,7 @@ use quote::quote;
 use syn::{Expr, ExprLit, Item, Lit, Type};
 
 use crate::definitions::{Definitions, Words, has_attribute, words};
-use crate::tables::type_name;
+use crate::tables::{plain_name, type_name};
 
 const TABLES: [&str; 2] = ["Table", "IndexedTable"];
 /// The methods by which code uses the store without a table.
@@ -38,6 +39,7 @@ pub struct Fingerprints {
     other_tables: BTreeMap<u8, u64>,
     has_other_rows: bool,
     job_decoder: Option<u64>,
+    visibility_helpers: BTreeMap<String, u64>,
 }
 
 impl Fingerprints {
@@ -60,6 +62,10 @@ impl Fingerprints {
         let mut tables = BTreeMap::<u8, Vec<Words>>::new();
         let mut job_hooks = Vec::new();
         for (item, is_of_service) in &source.items {
+            if let Some((table, function)) = visibility(item) {
+                let helpers = source.used_by(&[function]);
+                found.visibility_helpers.insert(table, hash(helpers.iter().map(|it| &it.words)));
+            }
             match (item, table_constant(item)) {
                 // The layout has the constants of the `mod`, and the host watches the migration.
                 (Item::Const(_), Some(_)) if *is_of_service => continue,
@@ -94,14 +100,24 @@ impl Fingerprints {
         let encodings = self.encodings.iter().map(|(name, hash)| quote!((#name, #hash)));
         let other_tables = self.other_tables.iter().map(|(tag, hash)| quote!((#tag, #hash)));
         let job_decoder = crate::store::optional(self.job_decoder.map(|it| quote!(#it)).as_ref());
+        let helpers = self.visibility_helpers.iter().map(|(name, hash)| quote!((#name, #hash)));
         quote!(::quorate_guest::service::Sources {
             whole: ::core::option::Option::Some(#whole),
             encodings: &[#(#encodings),*],
             other_tables: &[#(#other_tables),*],
             has_other_rows: #has_other_rows,
             job_decoder: #job_decoder,
+            visibility_helpers: &[#(#helpers),*],
         })
     }
+}
+
+/// Returns the name of a table with the option `visible`, and the words from that option on.
+fn visibility(item: &Item) -> Option<(String, Words)> {
+    let Item::Const(constant) = item else { return None };
+    let mut options = words(&constant.attrs.iter().find(|it| it.path().is_ident("table"))?.meta);
+    let start = options.iter().position(|word| word == "visible")?;
+    Some((plain_name(&constant.ident).to_ascii_lowercase(), options.split_off(start)))
 }
 
 /// Returns the type of a constant such as `const ROWS: Table<K, V> = Table::new(7)`, and its tag if
@@ -136,7 +152,7 @@ fn may_use_other_rows(item: &Item) -> bool {
 }
 
 /// Returns FNV-1a, because the hash of the standard library may change with the compiler.
-fn hash<'c>(code: impl IntoIterator<Item = &'c Words>) -> u64 {
+pub fn hash<'c>(code: impl IntoIterator<Item = &'c Words>) -> u64 {
     let sorted = BTreeSet::from_iter(code);
     let bytes = sorted.into_iter().flatten().flat_map(|word| word.bytes().chain([0]));
     let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
@@ -210,6 +226,19 @@ mod tests {
         ] {
             assert_eq!(changed_by(old, new), [""; 0], "{new}");
         }
+    }
+
+    #[test]
+    fn the_fingerprint_of_a_function_visible_covers_its_helpers_and_no_other_code() {
+        let source = "fn owns(user: u64, row: &Note) -> bool { row.user == user }
+            fn other() -> u8 { 1 }
+            #[service] mod bank {
+                #[table(id, visible = |context, _, row| owns(context.caller.id, row))]
+                const NOTES: Table<u32, Note> = Table::new(1);
+            }";
+        let edited = |old, new| of(&source.replace(old, new)).visibility_helpers["notes"];
+        assert_eq!(edited("{ 1 }", "{ 2 }"), of(source).visibility_helpers["notes"]);
+        assert_ne!(edited("== user", "!= user"), of(source).visibility_helpers["notes"]);
     }
 
     #[test]

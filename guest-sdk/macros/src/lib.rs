@@ -1,6 +1,7 @@
 //! The macros of the SDK. Modules use them through `quorate-guest`, with its feature `service`.
 
 mod call;
+mod clock;
 mod codec;
 mod data;
 mod definitions;
@@ -44,7 +45,8 @@ use syn::{Error, parse_macro_input};
 ///   nearly full, and the service then needs release 0.6.0.
 /// - A function with `#[query]` runs on the client's frontend, and may take `&dyn ReadStore`.
 /// - `#[table(a, b)]` shows a `Table` or `IndexedTable` to SELECT, with these names for the parts
-///   of its key. The option `visible = function` hides rows.
+///   of its key. Users with the privilege `USE MODULE` read it. With `visible = function`, a user
+///   reads only the rows that this function allows, and in a guarded service needs no privilege.
 /// - `#[index(a, b)]` on `Index::new(tag)` indexes these columns.
 /// - `#[renamed_from(OLD)]` on a table lets it keep its rows under a new name.
 /// - `#[convert(TABLE, from = 1)]` on `fn(row: Old) -> New`, or on

@@ -12,6 +12,7 @@ use syn::{
 };
 
 use crate::call::Call;
+use crate::clock::Helpers;
 use crate::fields::doc;
 use crate::store::{Store, StoreOptions, conditions};
 use crate::tables::{Table, Tags, add_index, type_name};
@@ -27,6 +28,7 @@ struct Found {
     /// The names of the commands that free space.
     removals: Vec<String>,
     hooks: BTreeMap<&'static str, Ident>,
+    helpers: Helpers,
     tables: Vec<Table>,
     store: Store,
     tags: Tags,
@@ -44,6 +46,8 @@ pub fn expand(options: TokenStream, item: Item) -> Result<TokenStream> {
     };
     let (mut found, mut results) = (Found::default(), Vec::new());
     let (doc, items) = (doc(&module.attrs), &mut module.content.get_or_insert_default().1);
+    found.helpers = Helpers::new(items, std::env::var_os("CARGO_MANIFEST_DIR").map(Into::into));
+
     for item in items.iter_mut() {
         results.push(match item {
             Item::Fn(function) => found.function(function),
@@ -147,7 +151,7 @@ impl Found {
         let other = if HOOKS.contains(&role) {
             self.hooks.insert(role, ident.clone())
         } else {
-            let call = Call::new(function, role == "command")?;
+            let call = Call::new(function, role == "command", &self.helpers)?;
             if frees_space {
                 self.removals.push(call.name.clone());
             }
@@ -314,6 +318,7 @@ impl Found {
             quote!(|_, _| ::core::result::Result::Ok(__sdk::CheckPage::default()))
         });
         let evaluation = self.evaluation_methods();
+        let visible_tables = self.tables.iter().filter_map(Table::visibility);
         quote! {
             fn describe() -> __sdk::Description {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
@@ -324,8 +329,7 @@ impl Found {
             }
 
             fn api() -> ::core::option::Option<__sdk::Api> {
-                let mut api = __SERVICE.api();
-                api.layout = ::core::option::Option::Some(__declarations().layout());
+                let api = __declarations().complete(__SERVICE.api(), &[#(#visible_tables),*]);
                 ::core::option::Option::Some(api)
             }
 

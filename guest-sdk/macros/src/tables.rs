@@ -12,7 +12,9 @@ use syn::{
     Result, Token, Type, parse_quote_spanned,
 };
 
+use crate::definitions::words;
 use crate::fields::name;
+use crate::fingerprints::hash;
 
 /// A constant with the attribute `table`.
 pub struct Table {
@@ -95,6 +97,13 @@ impl Table {
     /// Returns the names of the key's parts.
     pub fn key_names(&self) -> Result<Vec<String>> {
         names(&self.key)
+    }
+
+    /// Returns the name of the table and the hash of its function `visible`, if it has one.
+    pub fn visibility(&self) -> Option<TokenStream> {
+        let source = hash([&words(self.visible.as_ref()?)]);
+        let name = plain_name(&self.constant.ident).to_ascii_lowercase();
+        Some(quote!((#name, #source)))
     }
 
     /// Returns the expression of the relation.

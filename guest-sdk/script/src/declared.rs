@@ -56,6 +56,8 @@ pub struct DeclaredTable {
     pub key: DeclaredKey,
     pub row: u32,
     pub visible: Option<u32>,
+    /// The hash of the source of that function.
+    pub visible_source: Option<u64>,
     pub indexes: Vec<DeclaredIndex>,
 }
 
@@ -88,6 +90,7 @@ pub struct DeclaredQueue {
     pub name: String,
     pub key: DeclaredKey,
     pub payload: u32,
+    pub ignores_leaps: bool,
     pub function: u32,
 }
 

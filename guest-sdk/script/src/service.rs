@@ -120,9 +120,9 @@ impl Machine for ScriptMachine {
     }
 
     fn api() -> Option<Api> {
-        let mut api = dispatcher().api();
-        api.layout = Some(declarations().layout());
-        Some(api)
+        let tables = program().declared.tables.iter();
+        let visible = tables.filter_map(|table| Some((table.name.as_str(), table.visible_source?)));
+        Some(declarations().complete(dispatcher().api(), &Vec::from_iter(visible)))
     }
 
     fn evaluate(

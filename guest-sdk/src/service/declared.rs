@@ -8,7 +8,7 @@ use quorate_wire::layout::{
     TableLayout,
 };
 use quorate_wire::migration::{ACCESS_REPORT, CopyStep, FunctionCursor, SchemaWay};
-use quorate_wire::{Codec, Failure, errors};
+use quorate_wire::{Api, Codec, Failure, errors};
 
 use super::bytes::ByteTable;
 use super::conversion::Conversion;
@@ -165,6 +165,22 @@ impl<K: Key, V: Codec> AnyRows for IndexedTable<K, V> {
 }
 
 impl Declarations {
+    /// Adds the declarations to the interface of the calls. `visible_tables` has the name of each
+    /// table with a function `visible`, and the hash of that function's source.
+    pub fn complete(&self, mut api: Api, visible_tables: &[(&str, u64)]) -> Api {
+        api.layout = Some(self.layout());
+
+        let helpers = (self.sources)().visibility_helpers;
+        for (table, source) in visible_tables {
+            let used = helpers.iter().find(|(name, _)| name == table).map_or(0, |(_, hash)| *hash);
+            api.visible_tables.insert((*table).to_owned(), Fingerprint(source ^ used));
+        }
+
+        let queues = (self.queues)().into_iter().filter(|queue| queue.ignores_leaps);
+        api.leap_ignoring_queues = queues.map(|queue| queue.name.to_owned()).collect();
+        api
+    }
+
     pub fn layout(&self) -> Layout {
         let mut nodes = Nodes::default();
         let mut tables: Vec<TableLayout> = Vec::new();

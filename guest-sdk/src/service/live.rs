@@ -29,13 +29,14 @@ impl<T: Data> LiveTopic<T> {
         self.name
     }
 
-    /// Sends an event to all users who may use the module.
+    /// Sends an event to all users with the privilege `USE MODULE`, also in a guarded service.
     pub fn publish(&self, store: &mut dyn WriteStore, event: &T) {
         self.emit(store, Audience::All, event);
     }
 
     /// Sends an event only to some users. `accounts` has numbers of users, such as
-    /// `context.caller.id`, and numbers of roles, which count while they are active.
+    /// `context.caller.id`, and numbers of roles, which count while they are active. Every user
+    /// has the role [`PUBLIC`](crate::roles::PUBLIC).
     pub fn publish_to(&self, store: &mut dyn WriteStore, accounts: &[u64], event: &T) {
         self.emit(store, Audience::Only(accounts.to_vec()), event);
     }

@@ -47,6 +47,7 @@ use crate::store::{Job, WriteStore};
 /// ```
 pub struct JobQueue<K, P> {
     name: &'static str,
+    ignores_leaps: bool,
     types: PhantomData<fn() -> (K, P)>,
 }
 
@@ -60,7 +61,15 @@ impl<K: Key, P: Codec> JobQueue<K, P> {
             assert!(is_allowed, "the name of a queue has only letters, digits, '_' and '-'");
             rest = others;
         }
-        Self { name, types: PhantomData }
+        Self { name, ignores_leaps: false, types: PhantomData }
+    }
+
+    /// Lets the jobs run even if only a [leap of the cluster's time](crate::clock) has made them
+    /// due. Use it only for jobs that delete and expire nothing. The service then needs release
+    /// 0.7.0.
+    #[must_use]
+    pub const fn ignoring_leaps(self) -> Self {
+        Self { name: self.name, ignores_leaps: true, types: PhantomData }
     }
 
     /// Adds a job, or replaces the job with this key. `due_us` is as in [`Job::due_us`].
@@ -85,7 +94,8 @@ type Run = Box<dyn Fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Ran>;
 
 /// A queue of any types, with its function.
 pub struct JobHandler {
-    name: &'static str,
+    pub(super) name: &'static str,
+    pub(super) ignores_leaps: bool,
     types: EntryTypes,
     run: Run,
 }
@@ -114,7 +124,8 @@ impl JobHandler {
             let key = K::decode_key(&mut key).map_err(undecodable)?;
             function(context, store, key, P::unpack(payload).map_err(undecodable)?)
         });
-        Self { name: queue.name, types: EntryTypes::of::<K, P>(), run }
+        let JobQueue { name, ignores_leaps, .. } = queue;
+        Self { name, ignores_leaps, types: EntryTypes::of::<K, P>(), run }
     }
 
     pub(super) fn layout(&self, nodes: &mut Nodes) -> QueueLayout {

@@ -14,6 +14,8 @@ pub struct Sources {
     /// True if any other code may use rows that the layout lacks.
     pub has_other_rows: bool,
     pub job_decoder: Option<u64>,
+    /// The hashes of the definitions that the functions `visible` use, by the names of the tables.
+    pub visibility_helpers: &'static [(&'static str, u64)],
 }
 
 impl Sources {

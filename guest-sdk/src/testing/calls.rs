@@ -52,8 +52,8 @@ impl<M: Machine> Harness<M> {
     ///
     /// As on a cluster, the query runs again only if a row that it has read changes, if the
     /// accounts or the version change, or if the time has come that it has named with
-    /// [`valid_until`](crate::Context::valid_until). So a test finds a query that reads the clock
-    /// and lacks that call.
+    /// [`valid_until`](crate::Context::valid_until). Without that call, a query that may read the
+    /// clock runs again after a second.
     ///
     /// # Panics
     /// A panic of the query, which a cluster would send as an error, ends the test.

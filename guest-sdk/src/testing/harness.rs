@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::fmt::Debug;
 use std::marker::PhantomData;
 
+use quorate_wire::contract::offers_lake;
 use quorate_wire::roles::{ROOT_ROLE, ROOT_USER};
 use quorate_wire::{
     Body, BodyPart, Codec, Constraint, Delegation, Description, Failure, Finding, HttpAnswer,
@@ -23,6 +24,7 @@ use super::requests::History;
 use super::round::Copied;
 use super::watches::WatchedQuery;
 use crate::machine::{Caller, Context, Machine, Request, Session, Then, Writing};
+use crate::store::Job;
 
 /// The maximum number of pages, steps or jobs in a row. More are considered an endless loop.
 pub(super) const PAGES_MAX: usize = 100_000;
@@ -216,7 +218,8 @@ impl<M: Machine> Harness<M> {
     pub fn run_jobs(&mut self) -> Result<u64, Failure> {
         let mut parked = std::collections::BTreeSet::new();
         for count in 0..PAGES_MAX as u64 {
-            let due = self.store.jobs().filter(|job| job.due_us <= self.time_us);
+            let is_due = |job: &&Job| job.due_us <= self.time_us && !self.waits_after_leap(job);
+            let due = self.store.jobs().filter(is_due);
             let next = due.filter(|job| !parked.contains(&job.key)).min_by_key(|job| job.due_us);
             let Some(key) = next.map(|job| job.key.clone()) else { return Ok(count) };
             match self.work(Work::Job(key.clone())) {
@@ -225,6 +228,13 @@ impl<M: Machine> Harness<M> {
             };
         }
         panic!("jobs are still due after {PAGES_MAX} of them");
+    }
+
+    /// Returns whether the host would keep a job until the pause ends.
+    fn waits_after_leap(&self, job: &Job) -> bool {
+        self.store.is_due_by_leap(job)
+            && !offers_lake(&M::describe())
+            && !M::api().is_some_and(|api| api.ignores_leaps(&job.key))
     }
 
     /// Logs and applies a command or job.

@@ -46,6 +46,8 @@ pub struct MemoryStore {
     jobs_undo: Vec<(Vec<u8>, Option<Job>)>,
     pub(super) rules: MemoryRules,
     paused_at: Option<u64>,
+    /// The jobs as they were when the pause began.
+    jobs_before_leap: BTreeMap<Vec<u8>, Job>,
     last_reset: Option<Reset>,
 }
 
@@ -74,6 +76,13 @@ impl MemoryStore {
     /// Begins a [pause of deletion](crate::clock::paused_at), or ends it with `None`.
     pub fn pause_deletion(&mut self, at_us: Option<u64>) {
         self.paused_at = at_us;
+        self.jobs_before_leap = at_us.map(|_| self.jobs.clone()).unwrap_or_default();
+    }
+
+    /// Returns whether a job was planned before the pause, for a time after the last trusted one.
+    pub(super) fn is_due_by_leap(&self, job: &Job) -> bool {
+        self.paused_at.is_some_and(|paused_us| job.due_us > paused_us)
+            && self.jobs_before_leap.get(&job.key) == Some(job)
     }
 
     /// Ends a pause with a [reset](crate::clock::last_reset). The test itself sets the time of its

@@ -1,8 +1,8 @@
 //! Runs watched queries again when the host would, and no sooner.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use quorate_wire::{Failure, HttpRequest, Reply, errors};
 
@@ -13,6 +13,9 @@ use crate::clock::Reset;
 use crate::machine::{Caller, Context, Evaluation, Machine, Request};
 use crate::rules::Verdict;
 use crate::store::{Page, ReadStore};
+
+/// The time after which a query runs again if it has fetched its context, and has named no time.
+const CLOCK_INTERVAL_US: u64 = 1_000_000;
 
 /// A query with all results that its subscriber has got.
 #[derive(Clone)]
@@ -89,8 +92,11 @@ impl<M: Machine> Harness<M> {
     }
 
     fn run_watched(&self, query: &WatchedQuery) -> (Result<Reply, Failure>, Dependencies) {
-        let accounts = self.accounts.clone();
-        let host = Arc::new(WatchingHost { accounts, valid_until_us: AtomicU64::new(u64::MAX) });
+        let host = Arc::new(WatchingHost {
+            accounts: self.accounts.clone(),
+            has_named_time: AtomicBool::new(false),
+            valid_until_us: AtomicU64::new(u64::MAX),
+        });
         self.evaluations.set(self.evaluations.get() + 1);
         let context = Context {
             caller: query.caller.clone(),
@@ -100,7 +106,16 @@ impl<M: Machine> Harness<M> {
         };
         let recorder = RecordingStore { store: &self.store, reads: RefCell::default() };
         let (store, request) = (self.reading_through(&recorder), Request::Http(&query.request));
-        let evaluation = M::evaluate(&self.session, &context, &store, request, &[]);
+        let has_clock = Cell::new(false);
+        let fetch = || {
+            has_clock.set(true);
+            &context
+        };
+        let evaluation = M::evaluate_lazily(&self.session, &fetch, &store, request, &[]);
+        if has_clock.get() && !host.has_named_time.load(Ordering::Relaxed) {
+            host.native_valid_until(self.time_us.saturating_add(CLOCK_INTERVAL_US));
+        }
+
         let result = evaluation.and_then(|evaluation| match evaluation {
             Evaluation::Reply(reply) => Ok(packed(reply)),
             _ => {
@@ -154,6 +169,7 @@ impl ReadStore for RecordingStore<'_> {
 /// Answers the context of a watched query, and keeps the earliest time that the query names.
 struct WatchingHost {
     accounts: MemoryAccounts,
+    has_named_time: AtomicBool,
     valid_until_us: AtomicU64,
 }
 
@@ -179,6 +195,7 @@ impl Accounts for WatchingHost {
     }
 
     fn native_valid_until(&self, time_us: u64) {
+        self.has_named_time.store(true, Ordering::Relaxed);
         self.valid_until_us.fetch_min(time_us, Ordering::Relaxed);
     }
 }

@@ -33,6 +33,13 @@ fn keywords_match_whole_in_any_case_and_between_comments() {
 }
 
 #[test]
+fn a_no_break_space_is_a_space_as_it_is_for_the_host() {
+    let mut tokens = Tokens::new("CALL\u{a0}put\u{a0}7");
+    assert!(tokens.accept("CALL"));
+    assert_eq!((tokens.name(), tokens.number()), (Ok("put".to_owned()), Ok(7u8)));
+}
+
+#[test]
 fn a_number_must_fit_its_type() {
     assert_eq!(Tokens::new("-7,").number(), Ok(-7i64));
     assert_eq!(Tokens::new("+.25e-3").number(), Ok("+.25e-3".to_owned()));

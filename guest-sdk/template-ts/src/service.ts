@@ -14,8 +14,12 @@ const Entry = t.struct("Entry", {
   changedAt: t.string,
 });
 
-// SELECT reads this table as `my_module.entries`.
-const entries = app.table(1, "entries", { key: { name: t.string }, row: Entry });
+// A table is private. With `visible`, users of the module can SELECT from `my_module.entries`.
+const entries = app.table(1, "entries", {
+  key: { name: t.string },
+  row: Entry,
+  visible: () => true,
+});
 
 /** The name of an entry that has changed. */
 const changed = app.topic("changed", t.string);

@@ -9,10 +9,15 @@ import * as esbuild from "esbuild";
 import { NODE_REASON } from "../src/refusals.ts";
 import { BuildError } from "./error.ts";
 import { prepared } from "./source.ts";
+import { readText } from "./text.ts";
+import { visibleSources } from "./visible.ts";
 
 const ENTRY = "src/service.ts";
 /** The files of the SDK that run in the module. */
 const SDK = fileURLToPath(new URL("../src/", import.meta.url));
+
+/** Stands in the bundle for a value that is computed from the bundle. */
+const VISIBLE_SOURCES = "__quorateVisibleSources";
 
 type Owner = "Author" | "Package" | "Sdk";
 
@@ -47,11 +52,11 @@ const plugin: esbuild.Plugin = {
         return { errors: [{ text: `a module cannot use '${name}' of Node.js: ${NODE_REASON}` }] };
       },
     );
-    build.onLoad({ filter: /\.[cm]?[jt]s$/, namespace: "file" }, async ({ path: file }) =>
-      ownerOf(file) === "Author"
-        ? prepared(file, await fs.promises.readFile(file, "utf8"))
-        : undefined,
-    );
+    build.onLoad({ filter: /\.([cm]?[jt]sx?|json|txt)$/, namespace: "file" }, ({ path: file }) => {
+      if (ownerOf(file) !== "Author") return undefined;
+      const text = readText(file);
+      return /\.[cm]?[jt]s$/.test(file) ? prepared(file, text) : undefined;
+    });
   },
 };
 
@@ -81,7 +86,7 @@ export async function bundle(name: string, version: string): Promise<Bundle> {
   const entry = `import "./globals.ts";
     import ${JSON.stringify(path.resolve(ENTRY))};
     import { finish } from "./declared.ts";
-    finish(${JSON.stringify(name)}, ${JSON.stringify(version)});`;
+    finish(${JSON.stringify(name)}, ${JSON.stringify(version)}, ${VISIBLE_SOURCES});`;
   const options = {
     stdin: { contents: entry, resolveDir: SDK, sourcefile: "entry.js" },
     // The file is not written. Its folder is the one from which the source map names the sources.
@@ -103,6 +108,9 @@ export async function bundle(name: string, version: string): Promise<Bundle> {
 
   const result = await esbuild.build(options).catch(async (failure: esbuild.BuildFailure) => {
     if (!failure.errors) throw failure;
+    const unreadable = failure.errors.find((error) => error.detail instanceof BuildError);
+    if (unreadable) throw unreadable.detail;
+
     const errors = failure.errors.map((error) => ({ ...error, pluginName: "", notes: [] }));
     const color = process.stderr.isTTY ?? false;
     const texts = await esbuild.formatMessages(errors, { kind: "error", color });
@@ -112,5 +120,6 @@ export async function bundle(name: string, version: string): Promise<Bundle> {
     result.outputFiles.find((file) => file.path.endsWith(ending))?.text ?? "";
   const lines = sourceLines(JSON.parse(text(".map")));
   const ownFiles = lines.files.filter((file) => file.owner === "Author").map((file) => file.path);
-  return { script: text(".js"), lines, ownFiles };
+  const script = text(".js").replace(VISIBLE_SOURCES, JSON.stringify(visibleSources(text(".js"))));
+  return { script, lines, ownFiles };
 }

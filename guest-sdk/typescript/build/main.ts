@@ -8,6 +8,7 @@ import path from "node:path";
 import { bundle } from "./bundle.ts";
 import { BuildError } from "./error.ts";
 import { snapshot } from "./snapshot.ts";
+import { readText } from "./text.ts";
 
 const OUTPUT = "target/module.core.wasm";
 /** The fuel for each byte of the heap that a call puts back. */
@@ -42,17 +43,30 @@ function checkTypes(): Promise<string> {
   });
 }
 
+/** Returns the name and the version of the module. npm has checked the syntax of the file. */
+function identity(): { name: string; version: string } {
+  const { name, version } = JSON.parse(readText("package.json"));
+  if (typeof name !== "string") {
+    throw new BuildError('package.json has no name; add one, as in "name": "tasks"');
+  }
+  if (typeof version !== "string") {
+    throw new BuildError('package.json has no version; add one, as in "version": "0.1.0"');
+  }
+
+  // A module's name has no scope, as in @team/tasks.
+  return { name: name.replace(/^@.*\//, ""), version };
+}
+
 async function build(): Promise<void> {
   fs.mkdirSync(path.dirname(OUTPUT), { recursive: true });
   // No test must run the file of an earlier build.
   fs.rmSync(OUTPUT, { force: true });
+  const { name, version } = identity();
+  // tsc and esbuild report its syntax, but not its encoding.
+  readText("tsconfig.json");
+
   const typeErrors = checkTypes();
-  // Editors on Windows begin a file with a byte order mark.
-  const { name, version } = JSON.parse(
-    fs.readFileSync("package.json", "utf8").replace(/^\ufeff/, ""),
-  );
-  // A module's name has no scope, as in @team/tasks.
-  const bundled = await bundle(String(name).replace(/^@.*\//, ""), String(version));
+  const bundled = await bundle(name, version);
 
   // A wrong type is the likelier cause if loading fails too.
   const loaded = await Promise.resolve()

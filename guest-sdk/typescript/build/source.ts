@@ -1,11 +1,13 @@
-// Reads one file of the author: refuses what a module cannot do, and keeps the doc comments, which
-// the bundle would lose. No line of the file moves.
+// Reads one file of the author: refuses what a module cannot do, guards its variables, and keeps
+// the doc comments, which the bundle would lose. No line of the file moves.
 
 import path from "node:path";
 import { parse } from "@babel/parser";
 import { decode } from "@jridgewell/sourcemap-codec";
 import * as esbuild from "esbuild";
 import { ASYNC_REASON, LOCALE_REASON, NODE_REASON, REFUSED_GLOBALS } from "../src/refusals.ts";
+import { type Insertion, nodesIn, type SyntaxNode } from "./syntax.ts";
+import { variableInsertions } from "./variables.ts";
 
 /** The globals that the author's files must not name. Those of Node.js do not exist at all. */
 const REASONS: Readonly<Record<string, string>> = {
@@ -17,37 +19,10 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 const MARK = "__quorateRefused_";
 
-/** The part of a node of Babel's syntax tree that matters here. */
-interface SyntaxNode {
-  type: string;
-  start: number;
-  end: number;
-  loc: { start: { line: number; column: number } };
-  leadingComments?: { type: string; value: string }[];
-  async?: boolean;
-  await?: boolean;
-  shorthand?: boolean;
-  callee?: SyntaxNode;
-  declaration?: SyntaxNode | null;
-  declarations?: SyntaxNode[];
-  expression?: SyntaxNode;
-  init?: SyntaxNode | null;
-  properties?: SyntaxNode[];
-  value?: SyntaxNode;
-}
-
 interface Refusal {
   line: number;
   column: number;
   text: string;
-}
-
-function* nodesIn(value: unknown): Generator<SyntaxNode> {
-  if (typeof value !== "object" || value === null) return;
-  if ("type" in value) yield value as SyntaxNode;
-  for (const [name, part] of Object.entries(value)) {
-    if (name !== "loc" && !name.endsWith("Comments")) yield* nodesIn(part);
-  }
 }
 
 /** Returns the text of the doc comment before a node. */
@@ -68,8 +43,8 @@ function callIn(statement: SyntaxNode): SyntaxNode | undefined {
 }
 
 /** Returns the texts to insert, by their offsets, that pass each doc comment to the SDK. */
-function docInsertions(node: SyntaxNode, text: string): [number, string][] {
-  const wrapped = (call: string, doc: string, { start, end }: SyntaxNode): [number, string][] => [
+function docInsertions(node: SyntaxNode, text: string): Insertion[] {
+  const wrapped = (call: string, doc: string, { start, end }: SyntaxNode): Insertion[] => [
     [start, `${call}(${JSON.stringify(doc)}, `],
     [end, ")"],
   ];
@@ -111,15 +86,16 @@ export async function prepared(
   text: string,
 ): Promise<esbuild.OnLoadResult | undefined> {
   const loader = file.endsWith("ts") ? "ts" : "js";
-  let nodes: SyntaxNode[];
+  let placed: [SyntaxNode, readonly SyntaxNode[]][];
   try {
     const plugins = ["typescript", "decorators"] as const;
     const tree = parse(text, { sourceType: "module", plugins: [...plugins], errorRecovery: true });
-    nodes = [...nodesIn(tree.program)];
+    placed = [...nodesIn(tree.program)];
   } catch {
     return undefined;
   }
 
+  const nodes = placed.map(([node]) => node);
   const waits = nodes.filter(
     (it) => it.async || it.await || /^(Await|Import)Expression$/.test(it.type),
   );
@@ -140,9 +116,14 @@ export async function prepared(
     return { errors };
   }
 
+  // At one offset, a call ends first, then a statement follows, and then another call begins.
+  const rank = ([, it]: Insertion): number => (it === ")" ? 0 : it.startsWith(";") ? 1 : 2);
   const insertions = nodes.flatMap((node) => docInsertions(node, text));
+  insertions.push(...variableInsertions(placed));
+  insertions.sort((one, other) => other[0] - one[0] || rank(other) - rank(one));
+
   let contents = text;
-  for (const [offset, inserted] of insertions.sort(([one], [other]) => other - one)) {
+  for (const [offset, inserted] of insertions) {
     contents = contents.slice(0, offset) + inserted + contents.slice(offset);
   }
   return { contents, loader };

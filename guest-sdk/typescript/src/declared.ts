@@ -7,6 +7,7 @@ import { host } from "./host.ts";
 import type { DeclaredKey } from "./keys.ts";
 import { checkDistinct, checkedNumber } from "./names.ts";
 import { type Form, type Member, Type } from "./types.ts";
+import { explainingFrozen, freezeVariables } from "./variables.ts";
 
 /** Tag 255 belongs to the host. */
 const TAG_MAX = 254;
@@ -26,6 +27,7 @@ export interface DeclaredTable {
   key: DeclaredKey;
   row: Type<unknown>;
   visible: AnyFunction | undefined;
+  visible_source?: string;
   indexes: { tag: number; key: DeclaredKey; function?: AnyFunction }[];
 }
 
@@ -45,7 +47,13 @@ export interface DeclaredService extends Documented {
   })[];
   tables: DeclaredTable[];
   topics: (Documented & { name: string; event: Type<unknown> })[];
-  queues: { name: string; key: DeclaredKey; payload: Type<unknown>; function: AnyFunction }[];
+  queues: {
+    name: string;
+    key: DeclaredKey;
+    payload: Type<unknown>;
+    ignores_leaps: boolean;
+    function: AnyFunction;
+  }[];
   conversions: {
     table: number;
     from_schema: number;
@@ -55,6 +63,14 @@ export interface DeclaredService extends Documented {
   }[];
   migration?: { from_schemas: readonly number[]; function: AnyFunction };
   check?: AnyFunction;
+}
+
+/** The hashes of the functions `visible`, in decimal digits. The build makes them. */
+export interface VisibleSources {
+  /** The functions that the build has found, by the numbers of their tables. */
+  tables: Record<number, { hash: string; isAlwaysTrue: boolean }>;
+  /** The hash of the whole script, which stands for any other function. */
+  whole: string;
 }
 
 /** The service, from the call of `service` until the runtime has it. */
@@ -159,13 +175,26 @@ class TypeList {
   }
 }
 
+/** Adds the hash of each `visible`, so that the host sees when another version changes it. */
+function identifyVisible({ tables, guarded }: DeclaredService, sources: VisibleSources): void {
+  for (const table of tables) {
+    const found = sources.tables[table.tag];
+
+    // Without `guarded`, the host admits the same users, so SELECT need not run the script.
+    const isNeedless = !guarded && found?.isAlwaysTrue && table.visible?.length === 0;
+    if (table.role !== "Shown" || isNeedless) table.visible = undefined;
+    else table.visible_source = found?.hash ?? sources.whole;
+  }
+}
+
 /** Gives the service to the runtime. The build calls this after the author's files have run. */
-export function finish(name: string, version: string): void {
+export function finish(name: string, version: string, sources: VisibleSources): void {
   if (!loading) throw new Error("src/service.ts declares no service; call service() of '#quorate'");
   const service = loading;
   loading = undefined;
   documented = undefined;
   service.calls.sort((one, other) => (one.name.toLowerCase() < other.name.toLowerCase() ? -1 : 1));
+  identifyVisible(service, sources);
 
   // The old type in a conversion may have the name of the new one, because no client sees it.
   const types = new TypeList();
@@ -177,11 +206,12 @@ export function finish(name: string, version: string): void {
   for (const type of seenByClients) types.positionOf(type);
   checkDistinct(types.names(), "types that clients see");
 
-  const functions: unknown[] = [];
+  const functions: AnyFunction[] = [];
   const numbered = JSON.stringify({ ...service, name, version }, (_, value) => {
     if (value instanceof Type) return types.positionOf(value);
     return typeof value === "function" ? functions.push(value) - 1 : value;
   });
   const description = JSON.stringify({ ...JSON.parse(numbered), types: types.all });
-  host.declare(description, functions, context, Failure);
+  const explained = freezeVariables() ? functions.map(explainingFrozen) : functions;
+  host.declare(description, explained, context, Failure);
 }

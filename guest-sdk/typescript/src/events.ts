@@ -11,7 +11,7 @@ export class Topic<T> {
     this.#position = position;
   }
 
-  /** Sends an event to all users who may use the module. */
+  /** Sends an event to all users with the privilege `USE MODULE`, also in a guarded service. */
   publish(event: T): void {
     host.publish(this.#position, event, null);
   }

@@ -31,7 +31,7 @@ export interface ServiceOptions {
   readonly schema?: number;
   /** The old schemas that the host converts or migrates in steps, while the module serves. */
   readonly serves?: readonly number[];
-  /** Lets every user call the module. Its functions then check `context.caller`. */
+  /** Lets every user call the module. Its functions, also `visible`, check `context.caller`. */
   readonly guarded?: boolean;
   /** The limits of one call. By default, those are 100 million units of fuel and 64 MiB. */
   readonly limits?: { readonly fuel?: number; readonly memoryBytes?: number };
@@ -75,7 +75,7 @@ export class Service {
       name: own,
       first_name: checkedName(options.renamedFrom ?? name, "a table").toLowerCase(),
       tag: freeTag(tag),
-      role: options.hidden ? "Hidden" : "Shown",
+      role: options.visible && !options.hidden ? "Shown" : "Hidden",
       key: namedKey(options.key),
       row: checkedType(options.row, "the row"),
       visible: options.visible && checkedFunction(options.visible),
@@ -139,19 +139,22 @@ export class Service {
 
   /**
    * Declares a queue of jobs. If `run` throws, its changes are dropped, and it runs again later.
+   * A job waits if only a leap of the cluster's time has made it due, unless the queue has
+   * `ignoresLeaps`. Set that only for jobs that delete and expire nothing.
    */
   queue<const K extends KeyTuple, P = void>(
     name: string,
-    types: { readonly key: K; readonly payload?: Type<P> },
+    types: { readonly key: K; readonly payload?: Type<P>; readonly ignoresLeaps?: boolean },
     run: (key: TupleKey<K>, payload: P, context: Context) => void,
   ): Queue<TupleKey<K>, P> {
-    checkOptions(types, ["key", "payload"]);
+    checkOptions(types, ["key", "payload", "ignoresLeaps"]);
     const { queues } = declared();
     checkDistinct([...queues.map((other) => other.name), name], "queues");
     const count = queues.push({
       name: checkedLabel(name, "a queue"),
       key: tupleKey(types.key),
       payload: checkedType(types.payload ?? t.nothing, "the payload"),
+      ignores_leaps: types.ignoresLeaps ?? false,
       function: checkedFunction(run),
     });
     return new Queue(count - 1);
@@ -197,7 +200,7 @@ function addCall<Name extends string>(
     calls.map((other) => other.name.toLowerCase()),
     "calls",
   );
-  return describedBy(call, { name });
+  return describedBy(call, Object.freeze({ name }));
 }
 
 /** Begins the one service of a module. Its name and version are those of `package.json`. */

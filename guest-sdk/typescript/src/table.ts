@@ -32,9 +32,12 @@ export interface TableOptions<K, R> {
   /** The parts of the key. Rows are sorted by the first part, then by the second, and so on. */
   readonly key: K;
   readonly row: Type<R>;
-  /** Shows a user of SELECT only the rows for which this returns true. */
+  /**
+   * Lets SELECT read the table, and shows each user of the module the rows for which this returns
+   * true. Without it, the table is private. The service's own functions always get all rows.
+   */
   readonly visible?: (row: NoInfer<R>, key: Key<NoInfer<K>>, context: Context) => boolean;
-  /** Hides the whole table from SELECT. */
+  /** Keeps the table private even if it has `visible`. */
   readonly hidden?: boolean;
   /** Lets the table keep its rows under a new name. Name its first name, also later. */
   readonly renamedFrom?: string;

@@ -39,7 +39,7 @@ export class CallError extends Error {
 export interface LiveEvent {
   topic: string;
   data: unknown;
-  /** The users and roles that get the event. Without it, all users of the module do. */
+  /** The users and roles that get the event. Without it, all users with `USE MODULE` do. */
   to?: bigint[];
 }
 
@@ -159,7 +159,7 @@ export class Harness<Exports = AnyCalls> {
   /**
    * Watches a query as the present caller, also through later upgrades. As on a cluster, the query
    * runs again only if something that it has read changes, or if the time has come that it has
-   * named with `context.validUntil`. So a test finds a query that reads the clock and lacks that.
+   * named with `context.validUntil`. Without that, a query that reads the clock runs each second.
    */
   watch<Name extends keyof Calls<Exports> & string>(
     name: Name,
@@ -184,6 +184,11 @@ export class Harness<Exports = AnyCalls> {
   select(table: string): Record<string, Cell>[] {
     const { tables, types } = this.#description;
     const found = tables.find(({ name }) => name === table.toLowerCase());
+    if (found?.role === "Hidden") {
+      const message = `the table '${table}' is private; SELECT reads only a table with \`visible\``;
+      throw new CallError(404, { error: "NO_SUCH_TABLE", code: 1146, message });
+    }
+
     const columns = found ? columnsOf(found, types) : [];
     const pages = this.#pages((it, cursor) => it.scan(table.toLowerCase(), cursor));
     const [input, rows] = [new Reader(Buffer.concat(pages)), [] as Record<string, Cell>[]];

@@ -265,6 +265,7 @@ export class Instance {
       return keyOf(this.#bytes(start, length));
     };
     const current = (out: number): void => {
+      dependencies?.noteClock(timeUs);
       this.#view.setBigUint64(out, lsn, true);
       this.#view.setUint32(out + 8, 0, true);
       this.#view.setBigUint64(out + 16, timeUs, true);
@@ -309,7 +310,7 @@ export class Instance {
         },
       },
       space: { declare: () => {} },
-      watch: { "valid-until": (endUs: bigint) => dependencies?.endAt(endUs) },
+      watch: { "valid-until": (endUs: bigint) => dependencies?.endAt(BigInt.asUintN(64, endUs)) },
     };
   }
 }

@@ -2,11 +2,15 @@
 
 import { isDeepStrictEqual } from "node:util";
 
+/** The time after which a query runs again if it has read the clock, and has named no time. */
+const CLOCK_INTERVAL_US = 1_000_000n;
+
 /** The things on which the result of a run depends, as far as the host can see. */
 export class Dependencies {
   /** For each read, a function that tells whether the read would still give the same. */
   readonly #reads: (() => boolean)[] = [];
   #validUntilUs: bigint | undefined;
+  #nextTickUs: bigint | undefined;
 
   /** Makes a read, and remembers it with its result. */
   record<T>(read: () => T): T {
@@ -22,8 +26,14 @@ export class Dependencies {
     }
   }
 
+  /** Notes that the query has fetched its context, which has this time. */
+  noteClock(timeUs: bigint): void {
+    this.#nextTickUs = timeUs + CLOCK_INTERVAL_US;
+  }
+
   areCurrent(nowUs: bigint): boolean {
-    const hasEnded = this.#validUntilUs !== undefined && nowUs >= this.#validUntilUs;
+    const endUs = this.#validUntilUs ?? this.#nextTickUs;
+    const hasEnded = endUs !== undefined && nowUs >= endUs;
     return !hasEnded && this.#reads.every((isSame) => isSame());
   }
 }

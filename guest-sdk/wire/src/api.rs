@@ -1,12 +1,17 @@
 //! The interface that a module offers to applications, and the formats that belong to it.
 
+use std::collections::BTreeMap;
+
 use crate::describe::Description;
-use crate::layout::Layout;
+use crate::layout::{Fingerprint, Layout, queue_prefix};
 use crate::pack::{DecodeError, Reader, Writer};
 use crate::{Codec, Failure, codec, errors, versioned};
 
 /// The version byte of a packed description that an [`Api`] follows.
 const WITH_API: u8 = 3;
+/// The version byte of an [`Api`] that begins with its fields of level 10. An interface of an
+/// earlier version follows them.
+const WITH_POLICIES: u8 = 4;
 /// The maximum number of lists, maps and options around a type.
 const NESTING_MAX: usize = 32;
 
@@ -41,12 +46,24 @@ pub struct Api {
     /// The layout of the store. With it, the module needs level 8.
     #[doc(hidden)]
     pub layout: Option<Layout>,
+    /// The source of each function `visible`, by the name of its table. It needs level 10.
+    #[doc(hidden)]
+    pub visible_tables: BTreeMap<String, Fingerprint>,
+    /// The queues whose jobs do not wait after a leap of the time. They need level 10.
+    #[doc(hidden)]
+    pub leap_ignoring_queues: Vec<String>,
 }
 
 /// An interface has the lowest version that can hold it: release 0.4.0 reads 1, and 0.5.0 reads 2.
 impl Codec for Api {
     fn encode(&self, out: &mut Writer) {
-        let Self { has_idempotency_keys, doc, calls, topics, tables, types, layout } = self;
+        if self.has_policies() {
+            out.byte(WITH_POLICIES);
+            self.visible_tables.encode(out);
+            self.leap_ignoring_queues.encode(out);
+        }
+
+        let Self { has_idempotency_keys, doc, calls, topics, tables, types, layout, .. } = self;
         out.byte(match layout {
             None => 1,
             Some(Layout { extension: None, .. }) => 2,
@@ -62,10 +79,13 @@ impl Codec for Api {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let version = match input.byte()? {
-            known @ 1..=3 => known,
-            unknown => return Err(DecodeError::Unknown(unknown)),
+        let (visible_tables, leap_ignoring_queues, version) = match input.byte()? {
+            WITH_POLICIES => (Codec::decode(input)?, Codec::decode(input)?, input.byte()?),
+            version => (BTreeMap::new(), Vec::new(), version),
         };
+        if !(1..=3).contains(&version) {
+            return Err(DecodeError::Unknown(version));
+        }
         Ok(Self {
             has_idempotency_keys: Codec::decode(input)?,
             doc: Codec::decode(input)?,
@@ -74,6 +94,8 @@ impl Codec for Api {
             tables: Codec::decode(input)?,
             types: Codec::decode(input)?,
             layout: (version > 1).then(|| Layout::decode(input, version == 3)).transpose()?,
+            visible_tables,
+            leap_ignoring_queues,
         })
     }
 }
@@ -230,6 +252,18 @@ impl Api {
         crate::describe::DescriptionV3::unpack(fields).ok().map(|described| described.api)
     }
 
+    /// Returns whether the interface has a part that release 0.6.0 cannot read.
+    #[doc(hidden)]
+    pub fn has_policies(&self) -> bool {
+        !self.visible_tables.is_empty() || !self.leap_ignoring_queues.is_empty()
+    }
+
+    /// Returns whether the job with this key is in a queue that does not wait after a leap.
+    #[doc(hidden)]
+    pub fn ignores_leaps(&self, job_key: &[u8]) -> bool {
+        self.leap_ignoring_queues.iter().any(|queue| job_key.starts_with(&queue_prefix(queue)))
+    }
+
     #[doc(hidden)]
     pub fn call(&self, name: &str) -> Option<&Call> {
         self.calls.iter().find(|call| call.name == name)
@@ -324,6 +358,17 @@ mod tests {
         assert_eq!(Api::of_description(&description.pack()), None);
         assert_eq!(Api::of_description(&packed), Some(api));
         assert_eq!(Description::unpack(&packed), Ok(description));
+    }
+
+    #[test]
+    fn the_policies_of_an_interface_precede_its_earlier_form() {
+        let api = Api {
+            visible_tables: [("t".to_owned(), Fingerprint(7))].into(),
+            leap_ignoring_queues: vec!["q".to_owned()],
+            ..Api::default()
+        };
+        assert_eq!(api.pack(), [4, 1, 1, b't', 7, 1, 1, b'q', 1, 0, 0, 0, 0, 0, 0]);
+        assert_eq!(Api::unpack(&api.pack()), Ok(api));
     }
 
     #[test]

@@ -257,6 +257,11 @@ table! {
     1161 "08S01" CLIENT_STALLED:
         "The client of a gRPC stream has read no message for too long.",
         "Read faster. Subscribe again after the last LSN that was processed.";
+    1179 "25000" IN_TRANSACTION:
+        "A module's command cannot be rolled back, and its reads share no snapshot, so it refuses \
+         a transaction that relies on that. Nothing was changed.",
+        "Turn autocommit on, and leave out BEGIN and LOCK TABLES. Send commands that belong \
+         together as an atomic batch.";
     1193 "HY000" UNKNOWN_VARIABLE:
         "The system variable or cluster setting is unknown. SET returns only a warning.",
         "Check the name with SHOW VARIABLES or ADMIN SHOW FRONTEND CONFIG.";
@@ -264,7 +269,8 @@ table! {
         "The metadata file of an Iceberg table is damaged, or was replaced by another program.",
         "Restore the file that the message names, or register the table with an older one.";
     1196 "HY000" NOT_ROLLED_BACK:
-        "A warning: ROLLBACK cannot undo statements, because each takes effect at once.",
+        "ROLLBACK cannot undo statements, because each takes effect at once. After DDL, which \
+         commits as in MySQL, a plain ROLLBACK returns only a warning.",
         "Undo the changes with statements.";
     1205 "HY000" LAGGING:
         "The frontend has not applied the LSN that the session relies on in time.",
@@ -401,6 +407,9 @@ table! {
         "wait_lsn is a catalog version of another epoch of the cluster, which a restore or a \
          recovery has removed from the log.",
         "Run SET wait_lsn = DEFAULT, and read again what the client relies on.";
+    1792 "25006" READ_ONLY_TRANSACTION:
+        "The statement would write, and the transaction or session is READ ONLY.",
+        "End the transaction, or run SET SESSION TRANSACTION READ WRITE.";
     1815 "HY000" MODULE_ABORTED:
         "A function of a service has panicked, or has met a stored row that it cannot decode. \
          Nothing was changed.",

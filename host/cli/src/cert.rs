@@ -11,12 +11,10 @@ use anyhow::{Context, bail, ensure};
 use clap::builder::RangedI64ValueParser;
 use clap::{Args, Subcommand};
 use quorate::security::issue::{Issued, authority, secret};
-use quorate::security::{CA, NODE, SECRET};
+use quorate::security::{CA, CA_KEY, NODE, SECRET};
 
 use super::{Exit, table};
 
-/// The file with the key of the CA, which no frontend needs.
-const CA_KEY: &str = "ca.key";
 /// Rights of folders, of private files and of others.
 const FOLDER_MODE: u32 = 0o700;
 const PRIVATE_MODE: u32 = 0o600;
@@ -44,7 +42,7 @@ struct Folder {
 #[derive(Subcommand)]
 #[expect(clippy::enum_variant_names, reason = "clap makes the names of the commands from these")]
 enum Verb {
-    /// Make the CA of a cluster: ca.crt for everybody, and ca.key, which only these commands need
+    /// Make the CA of a cluster: ca.crt for everybody, and ca.key, which issues certificates
     CreateCa {
         #[command(flatten)]
         folder: Folder,
@@ -107,8 +105,8 @@ fn create_ca(dir: &Path, name: &str, days: u32) -> anyhow::Result<Done> {
     let Issued { certificate, key } = authority(name, days)?;
     let files = [(CA, certificate, PUBLIC_MODE), (CA_KEY, key, PRIVATE_MODE)];
     let next = format!(
-        "quorate cert create-node --dir {} HOST, for each frontend; keep {CA_KEY} where no \
-         frontend runs",
+        "quorate cert create-node --dir {} HOST, for each frontend, or give each frontend both \
+         files (docs/operate/secure.md); whoever has {CA_KEY} can log in as anybody",
         dir.display()
     );
     Ok((write_all(dir, files)?, next))

@@ -3,12 +3,13 @@
 pub mod address;
 pub mod calls;
 pub mod conversation;
+pub mod local;
 mod multiplexer;
 mod silence;
 pub mod tls;
 
 use std::net::{IpAddr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -78,9 +79,16 @@ impl Endpoints {
         Ok(listed)
     }
 
+    /// Reads the login. If an endpoint is a frontend of this machine, its files fill in what the
+    /// user has not given.
+    pub async fn connector(&self) -> Result<Connector, Exit> {
+        let addresses: Vec<_> = self.addresses().collect();
+        local::complete(&self.login, &addresses, local::installed()).await.connector().await
+    }
+
     /// Connects to the first endpoint that answers.
     pub async fn connect(&self) -> Result<Client, Exit> {
-        let connector = self.login.connector().await?;
+        let connector = self.connector().await?;
         self.reach(&connector).await.map(|(client, _)| client)
     }
 
@@ -134,6 +142,11 @@ impl Connector {
     /// Returns the login, for a script that works in the user's name.
     pub fn credentials(&self) -> &Credentials {
         &self.credentials
+    }
+
+    /// Returns the file with the CA of the frontends, for such a script.
+    pub fn ca_file(&self) -> Option<&Path> {
+        self.ca_file.as_deref()
     }
 
     /// Returns whether the login has a password or a token.

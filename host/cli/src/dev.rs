@@ -285,6 +285,9 @@ impl Member {
             format!("http_port={http}"),
             format!("rest_port={rest}"),
             "development=true".to_owned(),
+            // Nobody logs in, so no variable or file may open the ports to other machines.
+            "insecure=true".to_owned(),
+            "bind_address=127.0.0.1".to_owned(),
         ];
         // Only a frontend with a folder for logs writes an audit log.
         if ["QUORATE_SYS_LOG_DIR", "LOG_DIR"].iter().all(|name| std::env::var_os(name).is_none()) {

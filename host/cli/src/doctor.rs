@@ -1,6 +1,7 @@
 //! `quorate doctor`: checks a frontend and its machine, before a start or while it runs.
 
 mod production;
+mod refused;
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -19,7 +20,7 @@ use quorate_wire::contract::offers_lake;
 use quorate_wire::errors;
 use serde_json::json;
 
-use super::client::{Client, call_error, result_set, rows};
+use super::client::{Client, call_error, local, result_set, rows};
 use super::edition::{self, HAS_LAKE};
 use super::login::LoginArguments;
 use super::{Exit, exit, first_module, start, table};
@@ -114,7 +115,9 @@ async fn findings(
         let text = "no frontend runs here; to compare clocks and ask the cluster, name one with --endpoints";
         needless.push(Verdict::Skipped.of("cluster", text));
     } else {
-        let connector = arguments.login.connector().await?;
+        let addresses: Vec<_> = endpoints.iter().map(String::as_str).collect();
+        let login = local::complete(&arguments.login, &addresses, vec![config.settings().clone()]);
+        let connector = login.await.connector().await?;
         for address in &endpoints {
             let asked = async {
                 let mut client = connector.connect(address).await.map_err(|exit| exit.error)?;
@@ -122,6 +125,7 @@ async fn findings(
                 answering.get_or_insert_with(|| client.clone());
                 if !is_listed {
                     found.extend(frontends(&mut client).await?);
+                    found.extend(logins(&mut client).await?);
                     if warehouses.is_empty() {
                         let listed = listed_warehouses(&mut client).await?;
                         has_lake = Some(listed.is_some());
@@ -139,6 +143,7 @@ async fn findings(
             }
         }
     }
+    found.extend(refused::check(&arguments.start, config, answering.clone()).await);
     let is_of_cluster = arguments.start.joins() || !endpoints.is_empty();
     needless.extend(production::check(config, is_of_cluster, answering).await);
     if warehouses.is_empty() && has_lake.unwrap_or_else(|| expects_lake(&arguments.start, config)) {
@@ -241,6 +246,17 @@ async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
         ]);
     }
     Ok(problems)
+}
+
+/// Returns a warning for each user or group whose login `quorate upgrade` will change.
+async fn logins(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
+    let shown = rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
+    let level = shown.rows.iter().find_map(|row| table::cell(&shown, row, "Level")?.parse().ok());
+    let level = level.map_or(quorate::types::Level::FIRST, quorate::types::Level);
+
+    let effects = crate::upgrade::accounts::effects(client, level).await;
+    let warning = |effect| Verdict::Warning.of("logins", format!("at `quorate upgrade`, {effect}"));
+    Ok(effects.into_iter().map(warning).collect())
 }
 
 /// Returns the warehouses of the cluster, or `None` if no module has a table of them.

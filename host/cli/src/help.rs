@@ -1,7 +1,7 @@
 //! The first page of the help, and hints for commands that people guess.
 
 use clap::error::{ContextKind, ContextValue};
-use clap::{Command, CommandFactory, FromArgMatches};
+use clap::{ArgMatches, Command, CommandFactory, FromArgMatches};
 
 use super::Arguments;
 use super::edition::HAS_LAKE;
@@ -16,11 +16,11 @@ const GROUPS: [(&str, &[&str]); 5] = [
 ];
 
 /// Parses the command line. Ends the process after a wrong one, or after printing help.
-pub(super) fn parse() -> Arguments {
+pub(super) fn parse() -> (Arguments, ArgMatches) {
     let program = Arguments::command();
     let template = template(&program);
     let matches = program.help_template(template).try_get_matches();
-    let parsed = matches.and_then(|matches| Arguments::from_arg_matches(&matches));
+    let parsed = matches.and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, matches)));
     parsed.unwrap_or_else(|error| with_hints(error).exit())
 }
 

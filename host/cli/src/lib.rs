@@ -139,14 +139,14 @@ impl Exit {
 
 /// Parses the arguments, runs the command and ends the process.
 pub fn main() -> ! {
-    let arguments = help::parse();
+    let (arguments, matches) = help::parse();
     let done = match arguments.command {
         Command::Start(arguments) if arguments.daemon => daemon::launch(&arguments),
         command => run(command),
     };
     exit::end(match done {
         Ok(()) => exit::DONE,
-        Err(exit) => report(&exit),
+        Err(exit) => report(&login::with_password_hint(exit, &matches)),
     })
 }
 

@@ -8,13 +8,16 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use clap::Args;
+use clap::{ArgMatches, Args};
 use quorate::config::secrets::shown_path;
+use quorate_refusal::is_error;
+use quorate_wire::errors;
 use rustls::ClientConfig;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
+use super::client::with_hint;
 use super::{Exit, prompt};
 
 /// The user of commands that name none.
@@ -47,6 +50,9 @@ pub struct LoginArguments {
     /// key is beside it (NAME.key); implies TLS
     #[arg(long, global = true, value_name = "FILE", help_heading = "Login")]
     pub cert_file: Option<PathBuf>,
+    /// The file in which a frontend of this machine keeps the first password of root.
+    #[arg(skip)]
+    pub root_password_file: Option<PathBuf>,
 }
 
 /// The credentials that a command sends. There is no `Debug`, so that they cannot be logged.
@@ -95,6 +101,15 @@ impl LoginArguments {
             return Ok(Credentials::Token(token.trim().to_owned()));
         }
         let user = self.user.clone().unwrap_or_else(|| ROOT.to_owned());
+        if let Some(file) = &self.root_password_file
+            && user == ROOT
+            && self.password_file.is_none()
+            && self.cert_file.is_none()
+            && password.is_none()
+        {
+            let password = first_line(file).map_err(Exit::usage)?;
+            return Ok(Credentials::Password { user, password });
+        }
         let password = match (&self.password_file, password) {
             (Some(file), _) => first_line(file).map_err(Exit::usage)?,
             (None, Some(password)) => password,
@@ -123,6 +138,26 @@ pub struct Access {
 pub fn first_line(file: &Path) -> anyhow::Result<String> {
     let line = quorate::config::reader::first_line(file);
     line.with_context(|| format!("cannot read {}", shown_path(file)))
+}
+
+/// Adds a hint to a refused login if the command's password file has a blank that is easy to miss.
+pub fn with_password_hint(exit: Exit, matches: &ArgMatches) -> Exit {
+    if !is_error(&exit.error, errors::ACCESS_DENIED) {
+        return exit;
+    }
+    let mut commands = std::iter::successors(Some(matches), |outer| Some(outer.subcommand()?.1));
+    let file = commands.find_map(|command| command.try_get_one::<PathBuf>("password_file").ok()?);
+
+    // A pipe cannot be read again.
+    let Some(file) = file.filter(|file| file.is_file()) else { return exit };
+    if !first_line(file).is_ok_and(|line| line != line.trim()) {
+        return exit;
+    }
+    let hint = format!(
+        "line 1 of {} begins or ends with a blank, which counts as a part of the password",
+        shown_path(file)
+    );
+    Exit::new(exit.code, with_hint(&exit.error, &hint))
 }
 
 impl Credentials {

@@ -9,7 +9,7 @@ use quorate::config::reader::{self, Entry};
 use quorate::config::{self, Setting, Settings};
 
 /// The variables with the folder of an installation, which only the start scripts set.
-const HOMES: [&str; 2] = ["QUORATE_HOME", "STARROCKS_HOME"];
+pub const HOMES: [&str; 2] = ["QUORATE_HOME", "STARROCKS_HOME"];
 /// The names in a file that StarRocks' start scripts turn into variables.
 const FOLDERS: [&str; 2] = ["LOG_DIR", "PID_DIR"];
 
@@ -17,7 +17,7 @@ const FOLDERS: [&str; 2] = ["LOG_DIR", "PID_DIR"];
 pub struct Source {
     /// Configuration file with lines of the form key = value
     #[arg(long, env = "QUORATE_CONF", value_name = "FILE")]
-    conf: Option<PathBuf>,
+    pub conf: Option<PathBuf>,
     /// Set a configuration key; may be repeated
     #[arg(long = "set", value_name = "KEY=VALUE")]
     settings: Vec<String>,
@@ -168,12 +168,13 @@ fn lines_for_scripts(file: &str, text: &str) -> Vec<String> {
     reader::entries(text).into_iter().filter_map(line).collect()
 }
 
-fn variable(name: &str) -> Option<String> {
+/// Returns a variable of this process, if it is set to a text.
+pub fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
 /// Returns the variables of this process. `std::env::vars` would panic if one is not UTF-8.
-fn variables() -> impl Iterator<Item = (String, String)> {
+pub fn variables() -> impl Iterator<Item = (String, String)> {
     let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
     std::env::vars_os().map(move |(name, value)| (text(name), text(value)))
 }

@@ -35,8 +35,8 @@ pub struct Arguments {
     /// start
     #[arg(long, env = "QUORATE_HELPER", value_delimiter = ',', value_name = "HOST:PORT")]
     helper: Vec<String>,
-    /// Token that ALTER SYSTEM ADD has returned; needed only at the first start, and only once root
-    /// has a password
+    /// Token that ALTER SYSTEM ADD has returned; needed only at the first start, and only without
+    /// the cluster's join.secret beside the configuration file
     #[arg(long, env = "QUORATE_JOIN_TOKEN", hide_env_values = true, value_name = "TOKEN")]
     join_token: Option<String>,
     /// Run in the background; the command returns when the frontend serves clients or has failed
@@ -156,6 +156,7 @@ async fn serve(
         config: config.clone(),
         helpers: arguments.helper,
         join_token: arguments.join_token,
+        conf_file: arguments.source.conf,
         default_module: CATALOG.unwrap_or_default().into(),
         module: arguments.module,
         root_password,
@@ -241,6 +242,8 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     let joins = arguments.joins();
     warnings
         .extend(quorate::server::check_files(&config, joins).map_err(restart::after_config_error)?);
+    let gets_password = arguments.reset_root_password_from.is_some().then_some(true);
+    quorate::server::check_closed(&config, gets_password).map_err(restart::after_config_error)?;
     let of_worker = edition::check_worker(&config);
     warnings.extend(of_worker.map_err(|error| restart::after_worker_error(error, &config))?);
     if first_module::may_found(&config, joins) {

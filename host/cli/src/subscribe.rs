@@ -75,7 +75,7 @@ enum Kind {
 struct Prefix(Vec<u8>);
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
-    let connector = arguments.endpoints.login.connector().await?;
+    let connector = arguments.endpoints.connector().await?;
     let mut signals = StopSignals::new()?;
     // Use a separate task, because a write blocks while the reader of the pipe does not read.
     let following = tokio::spawn(Follower::new(arguments, connector).run());

@@ -3,6 +3,7 @@
 //! Each step is an ordinary statement, and the plan leaves out what is done. So the command can be
 //! repeated after it was interrupted.
 
+pub mod accounts;
 mod carried;
 mod plan;
 mod problems;
@@ -81,7 +82,9 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let mut client = arguments.endpoints.connect().await?;
     let plan = Plan::read(&mut client, arguments.replace_catalog).await?;
     let effects = plan.effects(&mut client, Duration::from_secs(arguments.check_timeout)).await;
-    table::print_table(["Property", "Value"], [plan.rows(), effects].concat())?;
+    let logins = accounts::effects(&mut client, plan.level).await;
+    let logins = logins.into_iter().map(|effect| ["Login".to_owned(), effect]).collect();
+    table::print_table(["Property", "Value"], [plan.rows(), logins, effects].concat())?;
     if let Some(obstacle) = plan.obstacle() {
         return Err(anyhow!("nothing was changed: {obstacle}").into());
     }

@@ -142,7 +142,10 @@ test("a merge rebases appends only if asked, and its answer undoes it", async ()
 });
 
 test("a merge publishes no renamed table that main has changed", async () => {
-  await cluster.sql("ALTER TABLE `lake@dev`.shop.customers RENAME buyers");
+  await cluster.sql(
+    "CREATE OR REPLACE BRANCH dev ON CATALOG lake",
+    "ALTER TABLE `lake@dev`.shop.customers RENAME buyers",
+  );
   await duckdb("lake", "DELETE FROM customers");
   await tab.go("lake", "lake@dev");
   // The page before has a link Compare too.

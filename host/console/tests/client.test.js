@@ -115,6 +115,23 @@ test("an unknown outcome has a key that can be repeated after later calls", asyn
   assert.equal(again.guest, "ann");
 });
 
+test("only a key that has never been sent is replaced when it is too old", async (t) => {
+  const { relay, seats } = await relayed(t);
+  const horizon = 5_000_000_000;
+  relay.plan({ horizon });
+  assert.equal((await seats.call("reserve", place("old", 1))).guest, "ann");
+  const keys = relay.requests.map(({ headers }) => String(headers["idempotency-key"]));
+  const isLater = keys.map((key) => Number(key.split("-")[1]) > horizon);
+  assert.deepEqual(isLater, [false, true]);
+
+  relay.plan("lose", { horizon }, { horizon });
+  const error = await seats.call("reserve", place("old", 2)).catch((error) => error);
+  assert(error instanceof OutcomeUnknown);
+  const again = seats.call("reserve", place("old", 2), { idempotencyKey: error.key });
+  await assert.rejects(again, OutcomeUnknown);
+  assert.equal(relay.requests.length, 5);
+});
+
 test("at the time limit, the error says whether the command may have run", async (t) => {
   const { relay, seats } = await relayed(t, { timeoutMs: 300 });
   relay.decide = () => "hang";

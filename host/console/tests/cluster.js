@@ -185,7 +185,7 @@ export class Cluster {
       (name, at) => `${name}_port = ${this.port + at}`,
     );
     const folders = [`meta_dir = ${join(this.folder, "meta")}`, `sys_log_dir = ${this.folder}`];
-    const conf = [...ports, ...folders, "development = true"];
+    const conf = [...ports, ...folders, "development = true", "insecure = true"];
     this.run(setting("PROGRAM"), ["start", "--module", module], conf);
     this.urls = [`http://127.0.0.1:${this.port + 3}/`];
     await eventually(() => this.sql("SHOW MODULES", "SHOW DATABASES"));
@@ -270,7 +270,7 @@ export class Cluster {
       (name, at) => `${name}_port = ${first + at}`,
     );
     const folders = [`meta_dir = ${join(folder, "meta")}`, `sys_log_dir = ${folder}`];
-    const conf = [...ports, ...folders, "development = true", ...this.#conf];
+    const conf = [...ports, ...folders, "development = true", "insecure = true", ...this.#conf];
     writeFileSync(join(folder, "fe.pid"), `${this.run(setting("PROGRAM"), ["start"], conf).pid}`);
     const url = `http://127.0.0.1:${first + 3}/`;
     await eventually(async () => assert.equal((await fetch(`${url}readyz`)).status, 200));

@@ -305,6 +305,7 @@ test("a branch whose name has signs is reviewed like any other", async () => {
 
 test("a user gets the diffs only of the tables that the user may read", async () => {
   await cluster.sql(
+    "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')",
     "CREATE USER ada IDENTIFIED BY 'secret'",
     "GRANT SELECT ON TABLE lake.shop.customers TO USER ada",
     "GRANT INSERT ON TABLE lake.shop.products TO USER ada",

@@ -24,6 +24,9 @@ export function manualBlock(cluster, language, port) {
     .replace("10.1.3.11:8030", `127.0.0.1:${cluster.port + 3}`)
     .replace("10.1.3.11:8181", `127.0.0.1:${cluster.port + 4}`)
     .replace("listen 443", `listen 127.0.0.1:${port}`)
+    // The frontends of `quorate dev` have no TLS.
+    .replaceAll("proxy_pass https://", "proxy_pass http://")
+    .replace("/ca.crt", "/lake.crt")
     .replaceAll("/etc/nginx", cluster.folder);
   assert.doesNotMatch(found, /^ *(server|listen) (?!127\.0\.0\.1:|\{)/m, "all stays on loopback");
   return found;

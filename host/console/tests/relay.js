@@ -11,8 +11,8 @@ import { text } from "node:stream/consumers";
  * @property {string} body
  * @property {import("node:http").IncomingHttpHeaders} headers
  *
- * @typedef {"pass" | "lose" | "hang" | number} Fate `lose` and a status come after the frontend has
- *   answered, and `hang` passes nothing on
+ * @typedef {"pass" | "lose" | "hang" | number | {horizon: number}} Fate `lose` and a status come
+ *   after the frontend has answered. `hang` passes nothing on, and a horizon refuses the key
  */
 
 export class Relay {
@@ -58,6 +58,11 @@ export class Relay {
     this.requests.push(sent);
     const fate = await this.decide(sent);
     if (fate === "hang") return;
+    if (typeof fate === "object") {
+      const refusal = { ...fate, error: "OUTCOME_UNKNOWN", code: 1105, message: "too old" };
+      answer.writeHead(500).end(JSON.stringify(refusal));
+      return;
+    }
 
     const onward = request(target + path, { method, headers }, (got) => {
       if (fate === "pass") {

@@ -224,6 +224,12 @@ test("a user gets ranges of the files of own tables as downloads, and no other f
     const asked = { catalog: "lake", namespace: "shop", table: "own", location, ...more };
     return call(user, `file?${new URLSearchParams(asked)}`);
   };
+  assert.match(await (await get(page)).text(), /gives its users no access to files/);
+  const vend = (/** @type {boolean} */ isOn) =>
+    cluster.sql(
+      `ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = '${isOn}')`,
+    );
+  await vend(true);
   const part = await get(page, { offset: 4, length: 3 });
   assert.equal(await part.text(), "own");
   const headers = [
@@ -255,6 +261,8 @@ test("a user gets ranges of the files of own tables as downloads, and no other f
     assert.equal((await get(location, more)).status, status, location);
   }
 
+  // With vending, jack could not choose the location of the dropped table.
+  await vend(false);
   await cluster.sql("DROP TABLE lake.shop.wages");
   const placed = `PROPERTIES ('location' = 'file://${wages}')`;
   const statement = `CREATE TABLE lake.shop.wages (id INT) ${placed}`;

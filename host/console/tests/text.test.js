@@ -93,6 +93,7 @@ test("the history keeps no value that the server hides in its logs", () => {
     assert(sql.hasSecret(`ALTER CATALOG a SET ${sql.properties({ [key]: "x" })}`), key);
   for (const one of ["SHOW TOKENS", "CREATE TABLE a (b INT) PRIMARY KEY (b)"])
     assert(!sql.hasSecret(one), one);
+  assert(sql.hasSecret("CALL sign_up('bob', 'x')") && !sql.hasSecret("CALL count()"));
 });
 
 test("no field of a CSV file starts a formula", () => {

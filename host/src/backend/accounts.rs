@@ -15,11 +15,12 @@ use quorate_sql::{Account, AccountStatement, Grantee, NewPassword, RoleChoice, S
 use quorate_wire::{Column, ColumnType, Failure, Reply, Value, Warning, errors};
 
 use super::{Services, blocking};
-use crate::access::{new_api_token, verifier};
+use crate::access::{new_api_token, verifier_at};
 use crate::session::{Answer, StatementContext};
-use crate::state_machine::{Accounts, NEVER_GRANTED, system_bits};
+use crate::state_machine::{Accounts, NEVER_GRANTED, ROOT_USER, system_bits};
 use crate::types::{
-    AccountCommand, AccountName, Caller, GranteeName, HostCommand, RoleNames, Verifier, format_time,
+    AccountCommand, AccountName, Caller, Feature, GranteeName, HostCommand, Level, RoleNames,
+    Verifier, format_time,
 };
 
 /// The time for which a token is valid if the statement does not say, in seconds: 90 days.
@@ -98,8 +99,11 @@ impl Services {
             }
             other => command(other)?,
         };
+        self.check_stays_closed(&command)?;
         let view = self.cluster.machine().view();
-        let warnings = [no_password, no_effect].map(|warn| warn(&command, view.accounts()));
+        let accounts = view.accounts();
+        let warnings =
+            [no_password(&command, accounts, view.level()), no_effect(&command, accounts)];
         drop(view);
         let command = HostCommand::Account(command);
         let lsn = self.cluster.run(&context.caller, command, context.deadline).await?;
@@ -107,9 +111,25 @@ impl Services {
         Ok(Answer::new(Reply { warnings, ..Reply::done() }, lsn.0))
     }
 
+    /// Refuses to take the password from `root`. `apply` cannot do that, because `insecure` is a
+    /// setting of this frontend.
+    fn check_stays_closed(&self, command: &AccountCommand) -> Result<(), Failure> {
+        if let AccountCommand::SetVerifier { name, verifier, .. } = command
+            && verifier.is_empty()
+            && !self.cluster.config().get().is_insecure()
+            && self.cluster.machine().view().accounts().find_user(name) == Some(ROOT_USER)
+        {
+            let message = "root needs a password: without one, every client would have all \
+                           privileges. Only a frontend with insecure = true permits that";
+            return Err(Failure::of(errors::INVALID_REQUEST, message));
+        }
+        Ok(())
+    }
+
     /// Returns the data by which a password is checked. That takes some milliseconds.
     async fn hash(&self, password: NewPassword) -> Result<Verifier, Failure> {
-        blocking(&self.cluster, move || verifier(&password)).await
+        let level = self.cluster.machine().view().level();
+        blocking(&self.cluster, move || verifier_at(level, &password)).await
     }
 
     /// Returns the account of the caller.
@@ -160,9 +180,9 @@ impl Services {
     }
 }
 
-/// Returns a warning if a command lets everybody log in as a user, because it sets no password.
-/// Returns none while `root` has no password either.
-fn no_password(command: &AccountCommand, accounts: &Accounts) -> Option<Warning> {
+/// Returns a warning if a command leaves a user without a password, as an unset variable of a shell
+/// does. Returns none while `root` has no password either.
+fn no_password(command: &AccountCommand, accounts: &Accounts, level: Level) -> Option<Warning> {
     let (name, verifier) = match command {
         AccountCommand::CreateUser { if_not_exists, name, verifier, .. }
         | AccountCommand::CreateLimitedUser { if_not_exists, name, verifier, .. } => {
@@ -172,11 +192,15 @@ fn no_password(command: &AccountCommand, accounts: &Accounts) -> Option<Warning>
         AccountCommand::SetVerifier { name, verifier, .. } => (name, verifier),
         _ => return None,
     };
+    let is_root = accounts.find_user(name) == Some(ROOT_USER);
+    let effect = if level.has(Feature::StrictPasswords) && !is_root {
+        "has no password, and logs in only with a token or a certificate"
+    } else {
+        "needs no password to log in"
+    };
     (verifier.is_empty() && !accounts.is_open()).then(|| Warning {
         code: errors::OTHER.number,
-        message: format!(
-            "{name} needs no password to log in. Set one with ALTER USER {name} IDENTIFIED BY '..'"
-        ),
+        message: format!("{name} {effect}. To set one, run ALTER USER {name} IDENTIFIED BY '..'"),
     })
 }
 

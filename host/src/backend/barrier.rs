@@ -38,6 +38,8 @@ impl Barrier {
     }
 
     /// Waits until this frontend's state is recent enough for the consistency level of the context.
+    /// With [`Consistency::Auto`], a read of an application's data must then still
+    /// [wait for the leader](Self::catch_up_unless_cut_off).
     ///
     /// # Errors
     /// If no leader answers or the deadline passes first, if the state is quarantined, or if the
@@ -53,7 +55,7 @@ impl Barrier {
         let token = Lsn(context.token);
         let needed = match context.consistency {
             Consistency::Any => return Ok(()),
-            Consistency::Session => token,
+            Consistency::Auto | Consistency::Session => token,
             Consistency::Linearizable | Consistency::LinearizableChange => {
                 self.confirm(context.deadline).await?.max(token)
             }
@@ -127,6 +129,27 @@ impl Barrier {
         let _stage = TimedStage::Barrier.enter();
         let lsn = self.confirm(deadline).await?;
         self.cluster.wait_applied(lsn, deadline).await
+    }
+
+    /// Works as [`catch_up`](Self::catch_up), for a client that has not asked to wait for a leader,
+    /// and so should soon learn that it needs another frontend. Returns the LSN of the last of
+    /// those writes.
+    pub async fn catch_up_unless_cut_off(&self, deadline: Instant) -> Result<Lsn, Failure> {
+        let _stage = TimedStage::Barrier.enter();
+        let caught_up = async {
+            let lsn = self.confirm(deadline).await?;
+            self.cluster.wait_applied(lsn, deadline).await.map(|()| lsn)
+        };
+        tokio::select! {
+            biased;
+            caught_up = caught_up => caught_up,
+            () = self.cluster.node().until_cut_off() => {
+                let message = "this frontend has no contact with a leader that has a majority, so \
+                               its data may be old; nothing was changed. Use another frontend, or \
+                               accept old data with SET read_consistency = 'session'";
+                Err(Failure::of(errors::NO_LEADER, message))
+            }
+        }
     }
 
     async fn confirm(&self, deadline: Instant) -> Result<Lsn, Failure> {

@@ -13,7 +13,7 @@ pub use self::question::Question;
 use super::Services;
 use super::permission::check_module;
 use crate::query::string;
-use crate::session::{Answer, Request, StatementContext};
+use crate::session::{Answer, Consistency, Request, StatementContext};
 use crate::state_machine::{Active, MachineView};
 
 /// The errors of a module that does not know a statement.
@@ -30,10 +30,15 @@ impl Services {
     /// Executes a statement that asks a question about databases or tables.
     pub(super) async fn browse(
         &self,
-        context: StatementContext,
+        mut context: StatementContext,
         request: Request,
         question: Question,
     ) -> Result<Answer, Failure> {
+        // Names are no data, and a client must be able to choose a database without a leader.
+        if context.consistency == Consistency::Auto {
+            context.consistency = Consistency::Session;
+        }
+
         // The modules that were asked, and those of them that have no such statement.
         let (mut asked, mut silent) = (Vec::new(), Vec::new());
         let mut refusal = None;

@@ -11,12 +11,16 @@ use tokio::time::timeout_at;
 
 use super::{Services, backups};
 use crate::config::{Config, DynamicConfig, Foreign, KEYS, Scope, SetError};
-use crate::session::{Answer, SAVE, StatementContext};
+use crate::session::{Answer, StatementContext, privileges_to_save};
 use crate::state_machine::{MODULE_FUEL, MODULE_QUOTA, MachineView};
 use crate::types::{Feature, HostCommand};
 
 /// Maximum number of keys in one statement.
 const KEYS_MAX: usize = 64;
+
+/// The keys that decide who gets in or reads files. They need `SECURITY` beside `OPERATE`.
+const ACCESS_KEYS: [&str; 3] =
+    ["allowed_origins", "console_rows", "login_without_majority_seconds"];
 
 /// The row of a key by which StarRocks' tools learn whether tables are in an object store.
 const RUN_MODE: [&str; 6] =
@@ -70,6 +74,10 @@ impl Services {
                 unaffected.map_err(|why| Failure::of(errors::INVALID_VARIABLE_VALUE, why))?;
             warnings.extend(unaffected.into_iter().map(is_not_beside));
         }
+        let changes_access = checked.iter().any(|(key, _)| ACCESS_KEYS.contains(&key.as_str()));
+        if changes_access && self.cluster.machine().view().level().has(Feature::NarrowPrivileges) {
+            self.check_privilege(context, &[SystemPrivilege::Security]).await?;
+        }
         self.check_backups(context, &checked).await?;
         if backup_location(&checked).is_some() {
             checked.extend(backups::Record::of(&self.cluster.machine().view()).confirmation());
@@ -94,7 +102,8 @@ impl Services {
             return Ok(());
         }
         self.check_privilege(context, &[SystemPrivilege::Operate]).await?;
-        for privilege in SAVE {
+        let needed = privileges_to_save(self.cluster.machine().view().accounts(), &context.caller);
+        for privilege in needed {
             self.check_privilege(context, std::slice::from_ref(privilege)).await?;
         }
         let Some(url) = backup_location(settings) else { return Ok(()) };

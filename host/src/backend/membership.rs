@@ -61,7 +61,8 @@ impl Services {
             let answer = self.alter(&context, MembershipChange::Add(frontends), kind).await?;
             return Ok(self.with_dead_followers(answer, kind).await);
         }
-        let token = hex::encode(rand::random::<[u8; 16]>());
+        let token = self.cluster.new_join_token().await;
+        let token = token.map_err(|reason| Failure::of(errors::UNREADABLE_FILE, reason))?;
         let valid = JOIN_TOKEN_TIME;
         let expires_us = self.cluster.clock_us() + valid.as_micros() as i64;
         let row = |frontend: &Frontend| {

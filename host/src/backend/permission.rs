@@ -129,6 +129,20 @@ pub fn check_module(view: &MachineView, caller: &Caller, active: &Active) -> Res
     privileges::check_active(view.accounts(), &caller, active)
 }
 
+/// Checks that a caller has the privilege `USE MODULE`. A guarded service does not waive it for a
+/// table or an event whose readers the service has not chosen.
+///
+/// # Errors
+/// As [`check_module`].
+pub fn check_grant(view: &MachineView, caller: &Caller, active: &Active) -> Result<(), Failure> {
+    let (accounts, privilege) = (view.accounts(), SystemPrivilege::UseModule);
+    let caller = accounts.admit(caller)?;
+    if accounts.may_use(&caller, active.name()) || accounts.may(&caller, privilege) {
+        return Ok(());
+    }
+    Err(accounts.denied(&caller, privilege.keyword(), &format!("MODULE {}", active.name())))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

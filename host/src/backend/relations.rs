@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use parking_lot::Mutex;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{
     Column, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, Rows, Value,
+    errors,
 };
 
 use super::accounts::narrowed::Narrowed;
@@ -20,10 +22,10 @@ use super::lifecycle::listing::{history, modules};
 use super::lifecycle::module_log;
 use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
-use super::permission::check_module;
+use super::permission::{check_grant, check_module};
 use crate::cluster::Health;
-use crate::query::{HOST_DATABASE, Page, Relations, Scope};
-use crate::session::{self, StatementContext};
+use crate::query::{HOST_DATABASE, Page, Relations, Scope, TextKind};
+use crate::session::{self, StatementContext, TransactionDemands};
 use crate::state_machine::privileges::require;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, format_time};
@@ -31,6 +33,10 @@ use crate::wasm::{ReadCall, ReadError};
 
 /// Maximum number of rows of `quorate.jobs`. The jobs that are due first are shown.
 const JOBS_MAX: usize = 1000;
+/// The name by which the interface of a service describes a UUID in a key.
+const UUID_TYPE: &str = "Uuid";
+/// The error that `quorate.jobs` shows for a job that waits for the end of a pause.
+const PARKED_JOB_REASON: &str = "it waits because the time has leapt; see `quorate status`";
 
 /// Reads a relation from the state. May block.
 type ReadRelation = fn(&MachineView) -> Result<Rows, Failure>;
@@ -53,6 +59,12 @@ pub struct Snapshot {
     module: Option<String>,
     /// False for a live query, which learns only of the writes of the chosen module.
     has_other_modules: bool,
+    /// False if the view may be too old for the data of an application.
+    shows_data: bool,
+    has_withheld_data: AtomicBool,
+    demands: TransactionDemands,
+    /// The time that a module with such data gets, as its queries do.
+    time_us: u64,
     deadline: Instant,
     cancel: Cancel,
     /// The relations of the host that the query may read.
@@ -105,9 +117,12 @@ impl Snapshot {
         }
         for (name, read) in STORED.into_iter().filter(|(name, _)| is_named(name)) {
             let state = view.clone();
+            // A worker of maintenance checks the release of the catalog.
+            let is_for_worker =
+                name == "modules" && view.accounts().may(&caller, SystemPrivilege::Maintain);
             let rows = match &allowed {
-                Ok(()) => Ok(blocking(health.cluster(), move || read(&state)).await?),
-                Err(refusal) => Err(refusal.clone()),
+                Err(refusal) if !is_for_worker => Err(refusal.clone()),
+                _ => Ok(blocking(health.cluster(), move || read(&state)).await?),
             };
             host.push(HostRelation { name: RelationName::new(HOST_DATABASE, name), rows });
         }
@@ -121,7 +136,14 @@ impl Snapshot {
             narrowed.extend(reader.map(|reader| (name.clone(), reader)));
             host.push(HostRelation { name, rows: Ok(rows) });
         }
-        Ok(Self { host, narrowed, ..Self::of_module(view, Some(evaluator), context, deadline) })
+
+        let time_us = view.time_us().max(health.cluster().now_us());
+        Ok(Self {
+            host,
+            narrowed,
+            time_us,
+            ..Self::of_module(view, Some(evaluator), context, deadline)
+        })
     }
 
     /// Adds the relations about the session of a query.
@@ -139,11 +161,15 @@ impl Snapshot {
         deadline: Instant,
     ) -> Self {
         Self {
+            time_us: view.time_us(),
             view,
             evaluator: evaluator.cloned(),
             caller: context.caller.clone(),
             module: context.module.clone(),
             has_other_modules: true,
+            shows_data: true,
+            has_withheld_data: AtomicBool::new(false),
+            demands: context.demands,
             deadline,
             cancel: context.cancel.clone(),
             host: Vec::new(),
@@ -155,6 +181,29 @@ impl Snapshot {
     /// Hides the relations of all modules but the chosen one.
     pub fn without_other_modules(self) -> Self {
         Self { has_other_modules: false, ..self }
+    }
+
+    /// Makes each lookup of an application's table fail.
+    pub fn without_data(self) -> Self {
+        Self { shows_data: false, ..self }
+    }
+
+    /// Returns whether a lookup has failed because of [`without_data`](Self::without_data).
+    pub fn has_withheld_data(&self) -> bool {
+        self.has_withheld_data.load(Ordering::Relaxed)
+    }
+
+    /// Checks that the query may learn what a module has under the name of a relation.
+    fn check_data(&self, active: &Active) -> Result<(), Failure> {
+        if !active.has_application_data() {
+            return Ok(());
+        }
+        self.demands.check_read()?;
+        if !self.shows_data {
+            self.has_withheld_data.store(true, Ordering::Relaxed);
+            return Err(Failure::of(errors::LAGGING, "the leader has not confirmed this state"));
+        }
+        Ok(())
     }
 
     /// Returns the module whose description has a relation, or else its database.
@@ -175,7 +224,11 @@ impl Snapshot {
         active: &Active,
         work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
     ) -> Result<T, Failure> {
-        let call = self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        let mut call =
+            self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        if active.has_application_data() {
+            call.context.time_us = self.time_us;
+        }
         let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
             Some(evaluator) => {
                 let evaluator = evaluator.of(&self.view, Some(active))?;
@@ -216,15 +269,23 @@ impl Relations for Snapshot {
             if let Err(refusal) = check_module(&self.view, &self.caller, active) {
                 // Only the privilege for the module of the relation is needed.
                 if owner.or(own).is_some_and(|it| it.digest == active.digest) {
+                    owner.map_or(Ok(()), |owner| self.check_data(owner))?;
                     return Err(refusal);
                 }
             } else if let Some(found) =
                 self.call(active, |call| active.module.relation(call, name))?
             {
+                self.check_data(active)?;
+                if active.module.is_unfiltered_table(&found.name.name) {
+                    check_grant(&self.view, &self.caller, active)?;
+                }
                 self.found.lock().push((found.name.clone(), active.clone()));
                 return Ok(Some(found));
             }
         }
+
+        // A newer version of the module may have the relation.
+        owner.map_or(Ok(()), |owner| self.check_data(owner))?;
         Ok(None)
     }
 
@@ -270,6 +331,20 @@ impl Relations for Snapshot {
         let found = self.found.lock();
         let (_, active) = found.iter().find(|(name, _)| *name == relation.name)?;
         active.module.api()?.layout.as_ref().map(|_| quorate_wire::api::FROM_THE_END)
+    }
+
+    fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {
+        let found = self.found.lock();
+        let owner = found.iter().find(|(name, _)| *name == relation.name);
+        let Some((_, active)) = owner.filter(|(_, active)| active.has_application_data()) else {
+            return TextKind::Name;
+        };
+        let tables = active.module.api().map_or(&[][..], |api| &api.tables);
+        let table = tables.iter().find(|table| table.name == relation.name.name);
+        match table.and_then(|table| table.key.get(column)) {
+            Some(key_type) if key_type == UUID_TYPE => TextKind::Uuid,
+            _ => TextKind::Data,
+        }
     }
 }
 
@@ -319,7 +394,9 @@ fn jobs(view: &MachineView) -> Result<Rows, Failure> {
     ];
     let mut all = Vec::new();
     for active in view.active_modules() {
-        let jobs = view.jobs(active, JOBS_MAX).map_err(unreadable)?;
+        let mut jobs = view.parked_jobs(active, JOBS_MAX).map_err(unreadable)?;
+        jobs.iter_mut().for_each(|job| job.error = Some(PARKED_JOB_REASON.to_owned()));
+        jobs.extend(view.jobs(active, JOBS_MAX).map_err(unreadable)?);
         all.extend(jobs.into_iter().map(|job| (job, active.name())));
     }
     all.sort_by_key(|(job, _)| job.id.due_us);

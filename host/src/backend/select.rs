@@ -9,7 +9,7 @@ use super::relations::Snapshot;
 use super::{Services, blocking};
 use crate::query;
 use crate::session::trace::TimedStage;
-use crate::session::{Answer, StatementContext};
+use crate::session::{Answer, Consistency, StatementContext};
 use crate::state_machine::MachineView;
 
 /// Maximum number of rows of a result. A larger result ends the query with an error.
@@ -23,18 +23,42 @@ impl Services {
         sql: String,
     ) -> Result<Answer, Failure> {
         let _stage = TimedStage::Query.enter();
-        let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
-        let mut limits = self.limits(&context);
+        self.barrier.wait(&context).await?;
+
+        // Only the lookup of its tables tells whether a query needs the leader. A query that does
+        // ends there, before it has read a row.
+        if context.consistency == Consistency::Auto {
+            let snapshot = Arc::new(self.snapshot(&context, &scope, &sql).await?.without_data());
+            let answer = self.select_in(&snapshot, &context, scope.clone(), sql.clone()).await;
+            if answer.is_ok() || !snapshot.has_withheld_data() {
+                return answer;
+            }
+            drop(snapshot);
+            self.barrier.catch_up_unless_cut_off(context.deadline).await?;
+        }
+        let snapshot = Arc::new(self.snapshot(&context, &scope, &sql).await?);
+        self.select_in(&snapshot, &context, scope, sql).await
+    }
+
+    async fn select_in(
+        &self,
+        snapshot: &Arc<Snapshot>,
+        context: &StatementContext,
+        scope: query::Scope,
+        sql: String,
+    ) -> Result<Answer, Failure> {
+        let mut limits = self.limits(context);
         // The variable can only lower the limit of the configuration.
         if let Some(Value::Int(own @ 1..)) = scope.system_variables.get("query_mem_limit") {
             limits.memory_bytes =
                 limits.memory_bytes.min(usize::try_from(*own).unwrap_or(usize::MAX));
         }
-        let lsn = snapshot.lsn();
+        let (lsn, snapshot, cancel) =
+            (snapshot.lsn(), Arc::clone(snapshot), context.cancel.clone());
         let place = self.query_places.take().await?;
         let rows = blocking(&self.cluster, move || {
             let _place = place;
-            query::select(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)
+            query::select(&sql, &scope, snapshot, &limits, &cancel)
         })
         .await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
@@ -62,7 +86,8 @@ impl Services {
         scope: query::Scope,
         sql: String,
     ) -> Result<Vec<Column>, Failure> {
-        let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
+        self.barrier.wait(&context).await?;
+        let snapshot = self.snapshot(&context, &scope, &sql).await?;
         let limits = self.limits(&context);
         blocking(&self.cluster, move || {
             query::describe(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)
@@ -79,8 +104,13 @@ impl Services {
         }
     }
 
-    async fn snapshot(&self, context: &StatementContext, sql: &str) -> Result<Snapshot, Failure> {
-        self.barrier.wait(context).await?;
-        Snapshot::take(&self.health, &self.evaluator, context, sql).await
+    async fn snapshot(
+        &self,
+        context: &StatementContext,
+        scope: &query::Scope,
+        sql: &str,
+    ) -> Result<Snapshot, Failure> {
+        let snapshot = Snapshot::take(&self.health, &self.evaluator, context, sql).await?;
+        Ok(snapshot.with_session(scope, sql))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_wire::{Body, Column, Failure, Warning, errors};
+use quorate_wire::{Body, Column, Failure, Value, Warning, errors};
 use tokio::time::Instant;
 
 use super::Services;
@@ -26,7 +26,8 @@ impl Services {
         let limit = self.cluster.node().patience(CONFIRM_TIMEOUT);
         context.deadline = context.deadline.min(Instant::now() + limit);
         let confirmed = self.barrier.wait(&context).await;
-        let mut rows = self.health.frontends().await;
+        let asked = self.health.ask_all().await;
+        let mut rows = self.health.frontends_of(&asked);
 
         // Contact can be lost while the frontends are asked.
         let contact = self.cluster.node().contact().problem();
@@ -36,8 +37,11 @@ impl Services {
             Some(failure) if lacks_majority(failure) => "NO_MAJORITY",
             Some(_) => "UNCONFIRMED",
         };
-        rows.columns.push(Column::text("Confirmation"));
-        rows.rows.iter_mut().for_each(|row| row.push(confirmation.into()));
+        rows.columns.extend(["Confirmation", "Insecure"].map(Column::text));
+        for (row, one) in rows.rows.iter_mut().zip(&asked) {
+            let is_insecure = one.status.as_ref().ok().map(|it| (!it.is_closed).to_string());
+            row.extend([Value::from(confirmation), Value::from(is_insecure)]);
+        }
 
         // `quorate status` takes the first warning for the reason of the doubt.
         let mut answer = self.here(rows);
@@ -97,12 +101,12 @@ fn outdated(failure: Failure, lsn: u64) -> Warning {
     Warning { code: failure.code, message }
 }
 
-/// Describes who can use the cluster without a password, or returns `None` if `root` has one.
+/// Describes who can use the cluster without a password, or returns `None` if nobody can.
 pub(crate) fn open_access(cluster: &Cluster) -> Option<String> {
-    if !cluster.machine().view().accounts().is_open() {
+    let config = cluster.config().get();
+    if !config.is_insecure() || !cluster.machine().view().accounts().is_open() {
         return None;
     }
-    let config = cluster.config().get();
     let networks: Vec<_> = config.trusted.networks().iter().map(ToString::to_string).collect();
     let others = match networks.is_empty() {
         true => String::new(),

@@ -270,12 +270,14 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     let settings = Settings {
         sessions_max: config.qe_max_connection,
         trusted: config.trusted.clone(),
+        is_insecure: config.is_insecure(),
         memory,
         version: MYSQL_VERSION.to_owned(),
         current_version: format!("{STARROCKS_VERSION} quorate-{VERSION}"),
         last_connection,
         generation: identity.generation,
         audit: parts.audit,
+        shows_arguments: config.logs.shows_arguments,
     };
     let replicated = cluster.machine().clone();
     let sessions = Sessions::new(backend, logins, settings, move || replicated.view().settings());

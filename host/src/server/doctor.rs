@@ -130,7 +130,8 @@ fn certificates(config: &Config, joins: bool) -> Vec<Finding> {
         ];
     };
     let mut found = Vec::new();
-    if tls.mode(Port::EditLog) != TlsMode::Require && !config.bind_address.is_loopback() {
+    let is_by_address = config.is_insecure() && tls.mode(Port::EditLog) != TlsMode::Require;
+    if is_by_address && !config.bind_address.is_loopback() {
         let text = "edit_log_port recognises other frontends by their addresses only; allow nobody \
                     else to reach it, or set tls_dir";
         found.push(Verdict::Warning.of("certificates", text));

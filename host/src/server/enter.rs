@@ -66,7 +66,7 @@ pub(super) fn pid_file(config: &Config) -> Result<Option<PidFile>, StartError> {
 
 /// Warns about access from the network.
 pub(super) fn warn_of_exposure(config: &Config, tls: &Tls) {
-    let is_open = tls.mode(Port::EditLog) != TlsMode::Require;
+    let is_open = config.is_insecure() && tls.mode(Port::EditLog) != TlsMode::Require;
     if is_open && !config.bind_address.is_loopback() {
         tracing::warn!(
             "edit_log_port {} is bound to {} and recognises other frontends by their addresses \

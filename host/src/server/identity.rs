@@ -1,16 +1,20 @@
 //! Determines the identity of a frontend at its start: reads it from the data directory, joins a
 //! cluster, or founds one.
 
+use std::future::ready;
+use std::io;
 use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
 use std::os::fd::AsFd;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::closed::Closing;
 use super::preflight::registered_address;
 use super::{StartError, StartOptions, engine};
 use crate::cluster::Environment;
@@ -23,7 +27,7 @@ use crate::config::{
     self, Config, ConfigError, Port, REGISTRY_SOURCE, Setting, Settings, TlsMode, networks,
 };
 use crate::documents::Stores;
-use crate::incoming::{ConnectionLimits, Origin, accept};
+use crate::incoming::{Connection, ConnectionLimits, Origin, accept};
 use crate::raft::{self, Dial};
 use crate::security::Tls;
 use crate::storage::{DataDirectory, Identity, Note, Notes};
@@ -74,6 +78,7 @@ impl<'a> Arrival<'a> {
             set_aside(directory, tell)?;
         }
         if let Some(identity) = directory.identity()? {
+            self.closing().resume(tell)?;
             if !members.is_set() {
                 bootstrap::confirm(dial, &helpers, frontend, &identity, environment).await?;
                 return Ok((identity, contacts));
@@ -88,10 +93,14 @@ impl<'a> Arrival<'a> {
         let joined = entered.ok_or(JoinError::Stopped)??;
         let identity = match &joined {
             Some(joined) => {
+                self.closing().after_join(&joined.secrets)?;
                 directory.set_members(&joined.members)?;
                 joined.identity
             }
-            None => bootstrap::founder(rand::random()),
+            None => {
+                self.closing().found(tell)?;
+                bootstrap::founder(rand::random())
+            }
         };
         directory.set_identity(&identity)?;
         if joined.is_some() {
@@ -104,6 +113,10 @@ impl<'a> Arrival<'a> {
         // The frontend may end before its state has its registration.
         environment.notes.set(Note::Host, Some(frontend.host.clone()))?;
         Ok((identity, contacts))
+    }
+
+    fn closing(&self) -> Closing<'a> {
+        Closing { options: self.options, tls: self.port.2 }
     }
 
     /// Joins a cluster. Returns `None` if this frontend must found one.
@@ -128,8 +141,8 @@ impl<'a> Arrival<'a> {
         };
         let nonce = directory.join_nonce(rand::random())?;
         let documents = Arc::new(Stores::of_frontend(config));
-        let entrant =
-            Entrant { nonce, token: options.join_token.clone(), documents: Some(documents) };
+        let token = self.closing().prepare_join()?;
+        let entrant = Entrant { nonce, token, documents: Some(documents) };
         if !members.is_set() {
             // The others can then tell a frontend that waits from one whose TLS does not fit. They
             // may have no proof here, so the nonce stays secret.
@@ -150,7 +163,8 @@ impl<'a> Arrival<'a> {
     fn check_proof(&self) -> Result<(), ConfigError> {
         let (config, (_, _, tls)) = (&self.options.config, self.port);
         let members = &config.members;
-        if !members.is_set() || members.is_local() || tls.mode(Port::EditLog) == TlsMode::Require {
+        let is_by_address = members.is_local() && config.is_insecure();
+        if !members.is_set() || is_by_address || tls.mode(Port::EditLog) == TlsMode::Require {
             return Ok(());
         }
         let message = "frontends that join by themselves must prove that they belong to the \
@@ -173,9 +187,13 @@ impl<'a> Arrival<'a> {
         let (_serving, began) = (self.serve(&lobby)?, Instant::now());
         while began.elapsed() < LISTEN_TIME {
             sleep(LOOK_INTERVAL).await;
-            if let Some(cluster) = lobby.caller() {
-                return Err(JoinError::Called { cluster, address: self.frontend.address() }.into());
-            }
+            let caller = match lobby.caller() {
+                Some(cluster) => format!("cluster {cluster}"),
+                // The CA was lost with the data, so the caller cannot say more.
+                None if self.port.2.was_called_in_vain() => "a cluster".to_owned(),
+                None => continue,
+            };
+            return Err(JoinError::Called { caller, address: self.frontend.address() }.into());
         }
         Ok(())
     }
@@ -194,6 +212,11 @@ impl<'a> Arrival<'a> {
         };
         let tls = (Arc::clone(tls), Port::EditLog);
         let connections = accept(second, Arc::clone(limits), Arc::new(origin), tls);
+        // A caller without a certificate wants to join, which it cannot do here.
+        let is_insecure = config.is_insecure();
+        let connections = connections.filter(move |accepted: &io::Result<Connection>| {
+            ready(is_insecure || accepted.as_ref().is_ok_and(|one| one.certificate().is_some()))
+        });
         let (server, stop) = (raft::server().add_routes(lobby.routes()), CancellationToken::new());
         let stopped = stop.clone().cancelled_owned();
         tokio::spawn(server.serve_with_incoming_shutdown(connections, stopped));

@@ -178,7 +178,7 @@ pub fn stored_modules(meta_dir: &Path) -> Option<Vec<Description>> {
 }
 
 /// Returns a value of a text file in the data directory, without taking its lock.
-fn stored(file: &Path, key: &str) -> Option<String> {
+pub(super) fn stored(file: &Path, key: &str) -> Option<String> {
     reader::entries(&encoding::read(file).ok()?).into_iter().find_map(|(_, entry)| match entry {
         Entry::Pair(name, value) if name == key => Some(value.text),
         _ => None,

@@ -39,7 +39,7 @@ pub(super) async fn check(options: &StartOptions, cluster: &Cluster) -> Result<(
     }
     let message = format!(
         "root has no password, and root_password_file {} cannot be used: {error}; write a password \
-         into the file, or remove the key to leave the cluster open",
+         into the file, or remove the key and set insecure = true to leave the cluster open",
         file.display()
     );
     let source_name = options.config.source_of("root_password_file").to_owned();
@@ -54,6 +54,7 @@ pub(super) fn begin(
     cluster: &Cluster,
     tasks: &mut Tasks,
 ) -> CancellationToken {
+    let password = password.or_else(|| RootPassword::generated(&cluster.config().get()));
     let protected = protect(password, cluster, tasks);
     if !cluster.config().get().members.is_set() {
         return protected;

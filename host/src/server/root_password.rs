@@ -17,7 +17,8 @@ use tokio::time::{Instant, sleep};
 use crate::access;
 use crate::backend::interrupted;
 use crate::cluster::Cluster;
-use crate::config::reader;
+use crate::config::{Config, reader};
+use crate::security::ROOT_PASSWORD;
 use crate::types::{AccountCommand, AccountName, Caller, HostCommand};
 
 /// Maximum length of a password in bytes, as in MySQL.
@@ -42,6 +43,13 @@ impl RootPassword {
     /// may be deleted afterwards.
     pub fn first(file: &Path) -> Self {
         Self { file: file.to_owned(), replaces: false }
+    }
+
+    /// Names the password that the founding has generated, if this frontend has it. Each frontend
+    /// tries to set it, because the founder may end before it has done so.
+    pub(super) fn generated(config: &Config) -> Option<Self> {
+        let file = config.tls.secrets_dir.join(ROOT_PASSWORD);
+        (!config.is_insecure() && file.exists()).then(|| Self::first(&file))
     }
 
     /// Names the file with a password that replaces the present one.

@@ -64,8 +64,10 @@ pub struct StartOptions {
     /// Frontends through which to join at the first start. If there are none, the first start
     /// founds a cluster.
     pub helpers: Vec<String>,
-    /// The token with which the first start joins. Needed once `root` has a password.
+    /// The token with which the first start joins, instead of the join secret.
     pub join_token: Option<String>,
+    /// The configuration file. The join secret lies beside it.
+    pub conf_file: Option<PathBuf>,
     /// The module with which a new cluster starts by default. Empty if the program has none.
     pub default_module: Bytes,
     /// The file of another first module.

@@ -204,6 +204,17 @@ macro_rules! board {
                 let end_us = LEASES.get(store, &id).filter(|end_us| context.time_us < *end_us);
                 end_us.inspect(|end_us| context.valid_until(*end_us)).is_some()
             }
+
+            /// Works as `is_leased`, but names no time.
+            #[query]
+            fn is_held(context: &Context, store: &dyn ReadStore, id: u32) -> bool {
+                LEASES.get(store, &id).is_some_and(|end_us| context.time_us < end_us)
+            }
+
+            #[query]
+            fn now(context: &Context) -> u64 {
+                context.time_us
+            }
         }
     };
 }

@@ -138,14 +138,12 @@ fn the_earliest_time_counts_also_if_the_query_fails() {
 }
 
 #[test]
-fn a_query_that_names_no_time_stays_stale_until_its_row_changes() {
+fn a_query_that_reads_the_clock_and_names_no_time_runs_again_after_a_second() {
     let mut alarms = Harness::<alarms::Module>::new();
     let mut is_over = alarms.watch("forgetful", json!({"id": 1}));
     alarms.call("set", json!({"id": 1, "seconds": 1})).unwrap();
     alarms.time_us += SECOND_US;
-    alarms.call("set", json!({"id": 2, "seconds": 1})).unwrap();
-    assert_eq!(alarms.call("forgetful", json!({"id": 1})), Ok(json!(true)));
-    assert_eq!(results(&mut is_over, &mut alarms), ["null", "false"]);
+    assert_eq!(results(&mut is_over, &mut alarms), ["null", "false", "true"]);
 
     assert_eq!(alarms.run_jobs(), Ok(1));
     assert_eq!(results(&mut is_over, &mut alarms), ["null"]);

@@ -51,7 +51,10 @@ mod route;
 pub use route::Command;
 
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 9;
+const SCHEMA: u32 = 10;
+/// The schema of the catalog 0.6.0. Its rows are read as they are, but it does not know which
+/// merges a restore has undone.
+const NINTH_SCHEMA: u32 = 9;
 /// The schema of the catalog 0.5.0. Its rows are read as they are, but it knows neither the
 /// footprints of merges and restores, nor the lock of their undo.
 const EIGHTH_SCHEMA: u32 = 8;
@@ -173,7 +176,7 @@ impl Machine for Catalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
-        if matches!(from_schema, SIXTH_SCHEMA | SEVENTH_SCHEMA | EIGHTH_SCHEMA) {
+        if matches!(from_schema, SIXTH_SCHEMA | SEVENTH_SCHEMA | EIGHTH_SCHEMA | NINTH_SCHEMA) {
             return Ok(None);
         }
         if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {

@@ -75,13 +75,13 @@ pub mod depot {
     const BY_BRAND: Index<(u16, String), Stock, (String, u16)> = Index::new(2);
     #[index(keeper)]
     const BY_KEEPER: Index<(u16, String), Stock, u64> = Index::new(3);
-    #[table(aisle, item)]
+    #[table(aisle, item, visible = |_, _, _| true)]
     #[renamed_from(SHELVES)]
     const STOCK: IndexedTable<(u16, String), Stock> =
         IndexedTable::new(1, &[&BY_BRAND, &BY_KEEPER]);
-    #[table(code)]
+    #[table(code, visible = |_, _, _| true)]
     const SUPPLIERS: Table<String, Supplier> = Table::new(4);
-    #[table(name)]
+    #[table(name, visible = |_, _, _| true)]
     const COUNTERS: Table<String, i64> = Table::new(5);
 
     #[index(stage)]

@@ -112,6 +112,8 @@ def log_in(options: argparse.Namespace) -> Connection:
         token=token,
         ca_file=options.ca_file,
         cert_file=options.cert_file,
+        # Unlike the package, `protect_secret` knows all addresses of this machine.
+        insecure=True,
     )
     if token or password:
         protect_secret(lake.uri)

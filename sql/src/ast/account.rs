@@ -256,12 +256,16 @@ keywords! {
         Operate = "OPERATE",
         /// Changes settings that protect the cluster, such as trusted keys.
         Security = "SECURITY",
-        /// Saves backups and subscribes to all changes.
+        /// Subscribes to all changes.
         Repository = "REPOSITORY",
         /// Creates external catalogs.
         CreateExternalCatalog = "CREATE EXTERNAL CATALOG",
         /// Uses a module that has no access control of its own.
         UseModule = "USE MODULE",
+        /// Saves backups, which contain all rows and the hashes of passwords.
+        Backup = "BACKUP",
+        /// Works on the tasks of a lake's maintenance, and lists the files of its warehouses.
+        Maintain = "MAINTAIN",
     }
 }
 

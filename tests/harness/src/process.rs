@@ -19,6 +19,8 @@ const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
 const READY_LIMIT: Duration = Duration::from_secs(180);
 /// The beginnings of the environment variables with keys and endpoints of object stores.
 const CLOUD_PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
+/// The variable for the key `insecure`.
+const INSECURE: &str = "QUORATE_INSECURE";
 
 /// A frontend, running or not. Killed when dropped.
 pub struct Frontend {
@@ -71,6 +73,31 @@ impl Frontend {
     /// Sets a configuration key for the next starts.
     pub fn configure(&mut self, key: &str, value: impl std::fmt::Display) {
         self.settings.push(format!("{key}={value}"));
+    }
+
+    /// Sets `insecure` for the next starts, by its variable. Without this call it is true.
+    pub fn set_insecure(&mut self, is_insecure: bool) {
+        self.set_environment(INSECURE, &is_insecure.to_string());
+    }
+
+    /// Returns the path of a file that the founding of a closed cluster generates.
+    pub fn secret_file(&self, name: &str) -> PathBuf {
+        self.meta_dir().join(quorate::config::SECRETS_FOLDER).join(name)
+    }
+
+    /// Waits until the frontend has the generated password of `root`. Returns it, and lets clients
+    /// log in with it from now on.
+    ///
+    /// # Panics
+    /// If the frontend ends, or gets no password.
+    pub fn take_password(&mut self) -> String {
+        let file = self.secret_file(quorate::security::ROOT_PASSWORD);
+        let password = eventually("the frontend has the password of root", || {
+            assert!(self.runs(), "the frontend ended; its log:\n{}", self.log());
+            std::fs::read_to_string(&file).ok()
+        });
+        self.log_in("root", password.trim());
+        password.trim().to_owned()
     }
 
     /// Sets an environment variable for the next starts.
@@ -270,7 +297,11 @@ impl Frontend {
             // reserved file of 64 MiB.
             "ballast_bytes=0".to_owned(),
         ];
-        let all = own.into_iter().chain(self.settings.iter().cloned());
+        // Most tests are about other things than logins and TLS. An earlier release refuses the
+        // option, but ignores the variable.
+        let is_chosen = self.environment.iter().any(|(name, _)| name == INSECURE);
+        let insecure = (!is_chosen).then(|| "insecure=true".to_owned());
+        let all = own.into_iter().chain(insecure).chain(self.settings.iter().cloned());
         all.flat_map(|setting| ["--set".to_owned(), setting]).collect()
     }
 

@@ -62,7 +62,7 @@ fn build_all() -> [String; 6] {
 }
 
 /// Returns the token in the plan that a command has printed.
-pub(super) fn token_of(ended: &Ended) -> Option<String> {
+pub fn token_of(ended: &Ended) -> Option<String> {
     let line = ended.out.lines().find(|line| line.starts_with("| Token"))?;
     Some(line.split('|').nth(2)?.trim().to_owned())
 }

@@ -103,7 +103,8 @@ fn assert_layout_and_roll_back(release: &Release) {
     let plan = root.ok("EXPLAIN ACTIVATE MODULE 'seats@1.0.0'").text;
     assert!(plan.contains("index 2 is built") && plan.contains("index 4 is gone"), "{plan}");
     assert!(!plan.contains("not checked"), "{plan}");
-    root.ok("ROLLBACK MODULE 'seats'");
+    root.error("ROLLBACK MODULE 'seats'", "wider access: table shows");
+    release.activate("seats@1.0.0");
     assert_eq!(release.sql("root", "SELECT name, genre FROM seats.shows"), ["aida\tOpera"]);
     let seats = "SELECT seat FROM seats.seats WHERE guest = 'ann' ORDER BY 1";
     assert_eq!(release.sql("root", seats), ["7", "9"]);

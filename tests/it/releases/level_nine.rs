@@ -21,6 +21,30 @@ fn services_in_both_languages_with_their_jobs_keys_and_an_abort_outlast_the_rele
     assert_all_parts(release);
 }
 
+#[test]
+fn plan_and_doctor_name_the_logins_that_change_with_the_level_and_not_before() {
+    let mut release = Release::with_archive(&FIRST, "0.6.0/data.tar.xz");
+    release.frontend.start_and_wait();
+    let root = release.frontend.mariadb();
+    root.ok("CREATE USER app; GRANT db_admin TO EXTERNAL GROUP left_over");
+    let mut open = root.login("app", "").open();
+    assert_eq!(open.run("SELECT 7 AS seven"), "seven\n7\n");
+
+    let named = ["refused: 'app'@'%' has no password", "'etl'@'%'", "'left_over' will be removed"];
+    release.quorate(&["upgrade", "--plan"]).expect(0, &named);
+    let meta_dir = format!("meta_dir={}", release.meta_dir());
+    let examined = release
+        .quorate(&["doctor", "--set", &meta_dir, "--endpoints", &release.frontend.rpc()])
+        .out;
+    assert!(named.iter().all(|line| examined.contains(line)), "{examined}");
+
+    eventually("the level rises", || root.run("ALTER SYSTEM SET LEVEL 10").ok());
+    assert!(open.finish("SELECT 1").contains("has no password"));
+    root.login("app", "").error("SELECT 1", "ERROR 1045");
+    let own = release.sql("etl", "SHOW AUTHENTICATION");
+    assert_eq!(own, ["'etl'@'%'\tYes\tCACHING_SHA2_PASSWORD\tNULL"]);
+}
+
 fn client(release: &Release, module: &'static str) -> Application {
     let login = format!("Bearer {}", release.login_token("root"));
     Application::new(&release.frontend, module).with("Authorization", &login)

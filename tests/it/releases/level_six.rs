@@ -35,6 +35,13 @@ fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
 fn the_plan_of_an_upgrade_names_the_tables_whose_next_append_is_refused_or_changed() {
     let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
     release.frontend.start_and_wait();
+    let checked =
+        "not checked: lake.shop.orders: its row checks refuse rows with an unknown result";
+    release.quorate(&["upgrade", "--plan"]).expect(0, &[checked, "set rule.unknown-rows to warn"]);
+    release
+        .frontend
+        .mariadb()
+        .ok("ALTER TABLE lake.shop.orders SET ('rule.unknown-rows' = 'warn')");
     release.quorate(&["upgrade", "--plan"]).expect(0, &["no table loses a property"]);
     release.frontend.mariadb().ok(
         "ALTER TABLE lake.shop.events SET ('s3.endpoint' = 'http://127.0.0.1:9', \

@@ -22,7 +22,6 @@ const DEPLOY: &str = "docs/operate/deploy.md";
 const SECURE: &str = "docs/operate/secure.md";
 const STORAGE: &str = "docs/use/storage.md";
 
-const PASSWORD: &str = "password-of-root";
 /// The keys of MinIO's user.
 const KEY: &str = "quorate";
 const SECRET: &str = "secret-of-minio";
@@ -146,34 +145,19 @@ fn deploy(machines: &mut Machines) {
     for title in ["Install on every machine", "Start the first frontend"] {
         section(DEPLOY, title).iter().for_each(|block| _ = follow(machines, block));
     }
-    follow(machines, &filled(block(SECURE, "SET PASSWORD"), &[PASSWORD]));
-    let login = filled(block(SECURE, "QUORATE_PASSWORD"), &[PASSWORD]);
-    for machine in FRONTENDS.into_iter().chain([JOBS]) {
-        machines.keep(machine, &login.text);
-    }
-    set_up_tls(machines);
     let observer = section(DEPLOY, "Add and drop frontends").into_iter().take(2);
-    let joins: Vec<_> = section(DEPLOY, "Add followers").into_iter().chain(observer).collect();
-    for pair in joins.chunks(2) {
-        let [register, start] = pair else { panic!("each frontend is registered and started") };
-        let token = cell(&follow(machines, register), "JoinToken");
-        let save = filled(block(SECURE, "QUORATE_JOIN_TOKEN"), &[&token]);
-        machines.shell(places(&start.text)[0], &save.text);
-        follow(machines, start);
+    let mut joins = section(DEPLOY, "Add followers").into_iter().chain(observer);
+    while let Some(register) = joins.next() {
+        let token = cell(&follow(machines, &register), "JoinToken");
+        follow(machines, &filled(joins.next().expect("each frontend is started"), &[&token]));
     }
     follow(machines, &block(SECURE, "trusted_networks"));
     follow(machines, &block(SECURE, "systemctl restart"));
-    machines.keep(JOBS, &block(SECURE, "QUORATE_ENDPOINTS").text);
-}
 
-fn set_up_tls(machines: &Machines) {
-    follow(machines, &block(SECURE, "cert create-ca"));
-    for machine in FRONTENDS {
-        let certificates = machines.home(JOBS).join("certs").join(machine);
-        machines.shell(machine, &format!("cp -r '{}' /etc/quorate/tls", certificates.display()));
-    }
-    follow(machines, &block(SECURE, "tls_dir"));
-    machines.shell(FRONTENDS[0], &block(SECURE, "systemctl restart").text);
+    let secrets = machines.meta_dir(FRONTENDS[0]).join("secrets");
+    fs::copy(secrets.join("ca.crt"), machines.home(JOBS).join("ca.crt")).expect("there is a CA");
+    let password = fs::read_to_string(secrets.join("root.password")).expect("it was generated");
+    machines.keep(JOBS, &filled(block(SECURE, "QUORATE_ENDPOINTS"), &[password.trim()]).text);
 }
 
 fn install_wheel(machines: &mut Machines, machine: &'static str, block: &Block) {

@@ -109,7 +109,15 @@ fn root(sessions: &Sessions) -> Login {
     let accounts = sessions.logins().accounts();
     let caller = accounts.caller(ROOT_USER, None).expect("root cannot be dropped");
     let account = accounts.users()[&ROOT_USER].name.clone();
-    Login { caller, account, token: None, until_us: None, external: None, provider_token: None }
+    Login {
+        caller,
+        account,
+        token: None,
+        until_us: None,
+        external: None,
+        provider_token: None,
+        password: None,
+    }
 }
 
 async fn serve(
@@ -357,7 +365,8 @@ impl SimulatedHost {
                 .await
                 .map(Some)
         };
-        let Some(Joined { identity, members }) = joined.map_err(|error| error.to_string())? else {
+        let Some(Joined { identity, members, .. }) = joined.map_err(|error| error.to_string())?
+        else {
             let identity = bootstrap::founder(self.context.dice.next());
             self.disk.stamp(identity);
             // The world must see the new cluster before its first log entry.
@@ -416,6 +425,7 @@ fn configuration(dice: &Dice, initial_members: &str) -> Config {
     let absent_seconds = if initial_members.is_empty() { 0 } else { ABSENT_SECONDS };
     let number = |range: RangeInclusive<u64>| dice.within(&range).to_string();
     let settings = [
+        ("insecure", "true".to_owned()),
         ("bind_address", "127.0.0.1".to_owned()),
         ("frontend_address", "127.0.0.1".to_owned()),
         ("initial_members", initial_members.to_owned()),

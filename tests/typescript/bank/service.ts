@@ -16,7 +16,11 @@ const Account = t.struct("Account", {
 });
 const Subtotal = t.struct("Subtotal", { accounts: t.u32, cents: t.u128, next: t.option(t.u32) });
 
-const accounts = bank.table(1, "accounts", { key: { id: t.u32 }, row: Account });
+const accounts = bank.table(1, "accounts", {
+  key: { id: t.u32 },
+  row: Account,
+  visible: () => true,
+});
 
 function accountOf(id: number) {
   const account = accounts.get(id);

@@ -5,12 +5,21 @@ import { service, t } from "#quorate";
 const depot = service({ guarded: true });
 
 const Stock = t.struct("Stock", { count: t.u32, label: t.string });
-const shelves = depot.table(1, "shelves", { key: { aisle: t.u16, item: t.string }, row: Stock });
+const shelves = depot.table(1, "shelves", {
+  key: { aisle: t.u16, item: t.string },
+  row: Stock,
+  visible: () => true,
+});
 const suppliers = depot.table(4, "suppliers", {
   key: { id: t.u32 },
   row: t.struct("Supplier", { since: t.u32 }),
+  visible: () => true,
 });
-const counters = depot.table(5, "counters", { key: { name: t.string }, row: t.u32 });
+const counters = depot.table(5, "counters", {
+  key: { name: t.string },
+  row: t.u32,
+  visible: () => true,
+});
 
 export const fill = depot.command(
   "fill",

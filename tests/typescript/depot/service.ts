@@ -53,12 +53,21 @@ const PAGE_ROWS = 20;
 const stock = depot.table(1, "stock", {
   key: { aisle: t.u16, item: t.string },
   row: Stock,
+  visible: () => true,
   renamedFrom: "shelves",
 });
 const byBrand = stock.index(2, ["brand", "aisle"]);
 const byKeeper = stock.index(3, ["keeper"]);
-const suppliers = depot.table(4, "suppliers", { key: { code: t.string }, row: Supplier });
-const counters = depot.table(5, "counters", { key: { name: t.string }, row: t.i64 });
+const suppliers = depot.table(4, "suppliers", {
+  key: { code: t.string },
+  row: Supplier,
+  visible: () => true,
+});
+const counters = depot.table(5, "counters", {
+  key: { name: t.string },
+  row: t.i64,
+  visible: () => true,
+});
 
 const orders = depot.table(6, "orders", {
   key: { id: OrderId },

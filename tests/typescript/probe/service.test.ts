@@ -223,11 +223,23 @@ test("jobs run in the order of their times, at those times, and for the host", (
   );
 });
 
-test("a call knows its caller, and SELECT does not know a hidden table", () => {
+test("a call that changes a variable from outside of its function fails with the cause", () => {
+  const change = (way: string) => () => probe().call("change", { way });
+  for (const name of ["next", "last", "seen", "rows", "started", "numbers"]) {
+    aborts(change(name), new RegExp(`variables.ts:\\d+:\n.*the variable '${name}': .* be lost`));
+  }
+  for (const way of ["pattern", "given", "count", "names", "ids", "cents", "counter", "made"]) {
+    aborts(change(way), /variables.ts:\d+:\n.*cannot change .* be lost/);
+  }
+  assert.equal(change("harmless")(), "2,1,1,5,1,7,ann,bob,t");
+});
+
+test("a call knows its caller, and SELECT does not know a table without `visible`", () => {
   const app = probe();
   app.caller = app.user("ann", { roles: ["clerks"] });
   assert.deepEqual(app.call("who"), ["ann", "clerks", "true", "false"]);
   assert.throws(() => app.select("wides"), { error: "NO_SUCH_TABLE" });
+  assert.throws(() => app.select("notes"), { error: "NO_SUCH_TABLE", message: /is private/ });
 });
 
 test("tsc and the module both refuse a wrong call", () => {

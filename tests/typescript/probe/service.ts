@@ -2,6 +2,7 @@
 
 import { type ErrorName, Failure, service, t } from "#quorate";
 import { fail } from "./helper.ts";
+import { changes } from "./variables.ts";
 
 const probe = service({ guarded: true });
 
@@ -15,6 +16,7 @@ const Wide = t.struct("Wide", {
 const numbers = probe.table(1, "numbers", {
   key: { group: t.u8, id: t.i32 },
   row: t.struct("Numbered", { value: t.u32 }),
+  visible: () => true,
 });
 const byValue = numbers.index(2, ["value"]);
 const wides = probe.table(3, "wides", { key: { hash: t.fixedBytes(2) }, row: Wide, hidden: true });
@@ -31,9 +33,11 @@ const later = probe.queue("later", { key: t.string }, (key, _payload, context) =
 const Place = t.struct("Place", { group: t.u8, id: t.i32 });
 const NUMBERS = { result: t.list(t.i32) };
 
-let counter = 0;
-const seen = new Map<number, object>();
-const loaded = { touched: 0 };
+// The build does not see this state, just as it does not see that of a package.
+const touch: () => number[] = new Function(`
+  let counter = 0;
+  const [seen, loaded] = [new Map(), { touched: 0 }];
+  return () => [++counter, seen.set(seen.size, {}).size, ++loaded.touched];`)();
 
 /** Stores and returns all that could tell of earlier calls, of the collector, or of chance. */
 export const traces = probe.command(
@@ -42,7 +46,6 @@ export const traces = probe.command(
   ({ rounds }) => {
     const prototype = Array.prototype as { mark?: number };
     prototype.mark = (prototype.mark ?? 0) + 1;
-    seen.set(seen.size, {});
 
     // Only the collector frees a cycle, and the garbage starts the collector at some round.
     const cycle = (): object => {
@@ -56,7 +59,7 @@ export const traces = probe.command(
       cycle();
       if (weak.deref()) lifetime++;
     }
-    const found = [++counter, seen.size, ++loaded.touched, prototype.mark, lifetime].join(" ");
+    const found = [...touch(), prototype.mark, lifetime].join(" ");
     notes.put(
       crypto.randomUUID(),
       `${found} ${Math.random()} ${Math.random()} ${Date.now()} ${Math.sin(rounds)}`,
@@ -65,7 +68,7 @@ export const traces = probe.command(
   },
 );
 
-export const count = probe.query("count", { result: t.u32 }, () => ++counter);
+export const count = probe.query("count", { result: t.u32 }, () => touch()[0] ?? 0);
 
 export const chance = probe.command("chance", { result: t.list(t.string) }, () => [
   crypto.randomUUID(),
@@ -191,4 +194,10 @@ const writes = probe.queue("writes", { key: t.i32 }, (id) => {
 });
 export const defer = probe.command("defer", { args: { id: t.i32 } }, ({ id }) =>
   writes.put(id, Date.now() + 1000),
+);
+
+export const change = probe.command(
+  "change",
+  { args: { way: t.string }, result: t.string },
+  ({ way }) => String(changes[way]?.()),
 );

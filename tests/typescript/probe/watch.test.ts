@@ -66,17 +66,19 @@ test("a result changes at the earliest time that its query names, also if that f
   assert.deepEqual(state(), ["over"]);
 });
 
-test("a query that names no time stays stale until its row or the version changes", () => {
+test("a query that names no time runs each second, but only if it reads the clock", () => {
   const app = probe();
-  const seconds = watch(app, `[new Date().getUTCSeconds(), ${readValue(1)}]`);
-  app.advance(1000);
-  put(app, 2, 5);
-  assert.deepEqual(seconds(), ["0,"]);
+  const seconds = watch(app, "new Date().getUTCSeconds()");
+  // Each run would have another LSN.
+  const lsn = watch(app, "context.lsn");
+  assert.equal(lsn().length, 1);
   put(app, 1, 5);
   app.advance(1000);
-  assert.deepEqual(seconds(), ["1,5"]);
+  assert.deepEqual([seconds(), lsn()], [["0", "1"], []]);
   app.upgrade();
-  assert.deepEqual(seconds(), ["2,5"]);
+  put(app, 1, 6);
+  app.advance(1000);
+  assert.deepEqual(seconds(), ["2"]);
 });
 
 test("validUntil takes only a time, and has no effect in a command", () => {

@@ -56,8 +56,8 @@
 {{- if and (.Values.webhooks).text (.Values.webhooks).existingSecret -}}
   {{- fail "set either webhooks.text or webhooks.existingSecret" -}}
 {{- end -}}
-{{- if and .Values.tls.clientCASecret (not .Values.tls.existingSecret) -}}
-  {{- fail "tls.clientCASecret needs TLS: set tls.existingSecret too" -}}
+{{- if and .Values.tls.caSecret .Values.tls.existingSecret -}}
+  {{- fail "set either tls.caSecret or tls.existingSecret" -}}
 {{- end -}}
 {{- if (.Values.ingress).enabled -}}
   {{- if eq (.Values.publicCatalogUrl | default "" | trimSuffix "/") (.Values.publicConsoleUrl | default "" | trimSuffix "/") -}}

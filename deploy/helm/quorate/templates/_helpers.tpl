@@ -45,6 +45,13 @@ labels:
 {{ .Values.rootPassword.existingSecret | default (printf "%s-root" (include "quorate.name" .)) }}
 {{- end -}}
 
+{{/* The Secret with the CA that issues the pods' certificates. Empty if they get a certificate. */}}
+{{- define "quorate.caSecret" -}}
+{{- if not .Values.tls.existingSecret -}}
+{{ .Values.tls.caSecret | default (printf "%s-ca" (include "quorate.name" .)) }}
+{{- end -}}
+{{- end -}}
+
 {{/* The path of the first module in a pod. Empty for the module inside the program. */}}
 {{- define "quorate.module" -}}
 {{- if (.Values.module).existingConfigMap -}}
@@ -74,6 +81,7 @@ labels:
   "tls_dir" "/etc/quorate/secrets/tls"
   "trusted_networks" (join ";" .Values.trustedNetworks)
   "http_hosts" (concat $hosts .Values.httpHosts | join ";")
+  "insecure" (.Values.insecure | default false)
   "public_metrics" .Values.metrics.public
   "storage_keys_from_metadata" .Values.storageKeys.fromMetadata
 -}}

@@ -26,15 +26,16 @@ spec:
       authorization:
         credentials: {name: {{ quote . }}, key: token}
       {{- end }}
-      {{- if $.Values.tls.existingSecret }}
       scheme: https
       tlsConfig:
         serverName: {{ include "quorate.host" $ }}
-        {{- with $.Values.tls.caKey }}
+        {{- if not $.Values.tls.existingSecret }}
         ca:
-          secret: {name: {{ quote $.Values.tls.existingSecret }}, key: {{ quote . }}}
+          secret: {name: {{ include "quorate.caSecret" $ | quote }}, key: ca.crt}
+        {{- else if $.Values.tls.caKey }}
+        ca:
+          secret: {name: {{ quote $.Values.tls.existingSecret }}, key: {{ quote $.Values.tls.caKey }}}
         {{- end }}
-      {{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.metrics.prometheusRule }}

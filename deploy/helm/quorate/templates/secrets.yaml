@@ -16,6 +16,22 @@ data:
   {{ $secret.key | quote }}: {{ dig "data" $secret.key (randAlphaNum 40 | b64enc) $kept | quote }}
 {{- end }}
 {{- end }}
+{{- if not (or .Values.tls.existingSecret .Values.tls.caSecret) }}
+{{- $kept := lookup "v1" "Secret" .Release.Namespace (print $name "-ca") }}
+{{- $ca := genCA (printf "Quorate CA of %s.%s" $name .Release.Namespace | trunc 64) 36500 }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "quorate.metadata" (list . "-ca") | nindent 2 }}
+  annotations:
+    # Clients have a copy of the certificate.
+    helm.sh/resource-policy: keep
+immutable: true
+data:
+  ca.crt: {{ dig "data" "ca.crt" (b64enc $ca.Cert) $kept | quote }}
+  ca.key: {{ dig "data" "ca.key" (b64enc $ca.Key) $kept | quote }}
+{{- end }}
 {{- if or .Values.storageKeys.values .Values.engineKeys.text (.Values.webhooks).text }}
 ---
 apiVersion: v1

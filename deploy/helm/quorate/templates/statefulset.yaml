@@ -195,6 +195,11 @@ spec:
                   items: [{key: {{ $file }}, path: {{ $file }}}]
               {{- end }}
               {{- end }}
+              {{- with include "quorate.caSecret" . }}
+              - secret:
+                  name: {{ quote . }}
+                  items: [{key: ca.crt, path: tls/ca.crt}, {key: ca.key, path: tls/ca.key}]
+              {{- end }}
               {{- with .Values.tls.existingSecret }}
               - secret:
                   name: {{ quote . }}

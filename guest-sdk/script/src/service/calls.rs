@@ -44,7 +44,14 @@ impl ScriptCall {
         let encoded = written(|out| self.encode(arguments, out))?;
         let fields =
             StoredFields::read(&mut Reader::new(&encoded)).expect("they were just written");
-        self.run(&|| context(), Store::Read(store), &fields, form)
+        let (answer, has_read_clock) =
+            scope::reads_clock(|| self.run(&|| context(), Store::Read(store), &fields, form));
+
+        // The host sees only that the context was fetched, which also has the caller.
+        if !has_read_clock {
+            quorate_guest::glue::valid_until(u64::MAX);
+        }
+        answer
     }
 
     fn run<'s>(
@@ -119,7 +126,8 @@ impl ScriptQueue {
     }
 
     pub fn jobs(&self) -> JobQueue<KeyBytes, ValueBytes> {
-        JobQueue::new(&self.declared.name)
+        let queue = JobQueue::new(&self.declared.name);
+        if self.declared.ignores_leaps { queue.ignoring_leaps() } else { queue }
     }
 
     pub fn handler(&'static self) -> JobHandler {

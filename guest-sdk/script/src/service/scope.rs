@@ -39,6 +39,15 @@ thread_local! {
     static CURRENT: Cell<*mut Scope<'static>> = const { Cell::new(std::ptr::null_mut()) };
     /// True if the heap may have traces of an earlier call.
     static IS_STALE: Cell<bool> = const { Cell::new(true) };
+    /// True if the script has asked for the time since [`reads_clock`] began.
+    static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns the result of a call of the script, and whether that has asked for the time.
+pub fn reads_clock<T>(call: impl FnOnce() -> T) -> (T, bool) {
+    HAS_READ_CLOCK.set(false);
+    let result = call();
+    (result, HAS_READ_CLOCK.get())
 }
 
 /// Says that the host has begun a call. The heap is put back only if that call runs the script.
@@ -176,6 +185,7 @@ pub(super) fn time_us() -> u64 {
     if engine::is_start_of_package() {
         return 0;
     }
+    HAS_READ_CLOCK.set(true);
     with_context("the current time", |context| context.time_us)
 }
 

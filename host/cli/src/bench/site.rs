@@ -28,7 +28,7 @@ impl Site {
     /// Reads the login. Connects to nothing yet.
     pub async fn open(endpoints: &Endpoints) -> Result<Self, Exit> {
         let addresses = endpoints.listed()?;
-        let connector = endpoints.login.connector().await?;
+        let connector = endpoints.connector().await?;
         let name = format!("bench_{:08x}", rand::random::<u32>());
         Ok(Self { endpoints: endpoints.clone(), addresses, connector, name })
     }

@@ -1,6 +1,6 @@
-//! Finds what is unsafe for production: an open `root`, clear text, and the lack of backups.
+//! Finds what is unsafe for production: `insecure`, an open `root`, clear text, and no backups.
 //!
-//! A cluster for a trial may have all three, so these findings never change the exit code.
+//! A cluster for a trial may have all of them, so these findings never change the exit code.
 
 use anyhow::Context;
 use quorate::config::{Config, Port, TlsMode, has_data};
@@ -31,16 +31,26 @@ pub async fn check(config: &Config, joins: bool, client: Option<Client>) -> Vec<
             vec![unknown(PASSWORD, reason), unknown(BACKUPS, reason)]
         }
         None => vec![
-            password(config.root_password_file.is_some()),
+            password(config.root_password_file.is_some() || !config.is_insecure()),
             backups(config.backups.location.is_some() && !config.backups.interval.is_zero()),
         ],
     };
+    if !config.is_insecure() {
+        found.push(Verdict::Ok.of(ENCRYPTION, "other machines need TLS, except for probes"));
+        return found;
+    }
+    found.push(risk(
+        "insecure",
+        "insecure = true permits clear text, and no password for root; close the cluster, and \
+         remove the key (docs/operate/secure.md)",
+    ));
     // The check of the files reports certificates that cannot be loaded.
     found.extend(Tls::new(config).ok().map(|tls| encryption(config, |port| tls.mode(port))));
     found
 }
 
-async fn has_password(client: &mut Client) -> anyhow::Result<bool> {
+/// Asks a frontend whether `root` has a password.
+pub async fn has_password(client: &mut Client) -> anyhow::Result<bool> {
     Ok(value(client, "SHOW AUTHENTICATION FOR root", "Password").await? == "Yes")
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use quorate::documents::{Documents, Stores};
-use quorate::proto::client::SubscribeRequest;
 use quorate::proto::client::subscribe_request::Start;
+use quorate::proto::client::{ChangeKind, SubscribeRequest};
 use quorate::types::{ClusterId, Generation};
 use quorate_lake::cutoff::{Protection, Unclear};
 use quorate_lake::{Folder, HoldList, Inventory, Place, Role, State, rows};
@@ -78,7 +78,7 @@ pub enum Purpose {
 impl Source {
     pub async fn connect(self, purpose: Purpose) -> Result<Catalog, Exit> {
         let Self { catalog: name, endpoints, keys_file } = self;
-        let connector = endpoints.login.connector().await?;
+        let connector = endpoints.connector().await?;
         let (mut client, address) = endpoints.reach(&connector).await?;
         let is_too_old = match catalog_refusal(&Remote(client.clone(), TIMEOUT)).await? {
             Some(refusal) if purpose == Purpose::Change => return Err(refusal.into()),
@@ -120,7 +120,9 @@ async fn warehouse(client: &Client, name: &str) -> anyhow::Result<(String, Place
 
 /// Returns the id and the generation of the cluster, and the recovery that began it.
 async fn owner(client: &mut Client) -> anyhow::Result<((ClusterId, Generation), Option<u64>)> {
-    let request = SubscribeRequest { start: Some(Start::FromNow(true)), ..Default::default() };
+    // The changes of modules would need the privilege to read all rows.
+    let (start, kinds) = (Some(Start::FromNow(true)), vec![ChangeKind::Cluster.into()]);
+    let request = SubscribeRequest { start, kinds, ..Default::default() };
     let first = async {
         let stream = client.subscribe(request).await?;
         let recovery = recovery_us(&stream);

@@ -6,6 +6,7 @@
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -91,7 +92,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
              of Quorate with its extra: pip install 'FILE.whl[clients]'"
         )));
     };
-    let connector = arguments.endpoints.login.connector().await?;
+    let connector = arguments.endpoints.connector().await?;
     let console = match arguments.console.clone().filter(|url| !url.is_empty()) {
         // Other users of the machine could read it among the arguments of the script.
         Some(url) if url.contains('@') => {
@@ -104,7 +105,9 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let mut command = Command::new(&script);
     command.arg(format!("--console={console}")).stdin(Stdio::null());
     pass_login(&mut command, connector.credentials());
-    arguments.pass(&mut command);
+    // The CA of a frontend on this machine must not be forced on a console without TLS.
+    let ca_file = if console.starts_with("https://") { connector.ca_file() } else { None };
+    arguments.pass(&mut command, arguments.endpoints.login.ca_file.as_deref().or(ca_file));
     let error = command.exec();
     Err(Exit::usage(anyhow!("cannot start {}: {error}; install the wheel again", script.display())))
 }
@@ -135,15 +138,15 @@ fn pass_login(command: &mut Command, credentials: &Credentials) {
 
 impl Arguments {
     /// Adds the remaining arguments, in a form in which no value can be taken for an option.
-    fn pass(&self, command: &mut Command) {
+    fn pass(&self, command: &mut Command, ca_file: Option<&Path>) {
         command.arg(format!("--catalog={}", self.catalog));
         command.args(self.branch.iter().map(|branch| format!("--branch={branch}")));
         command.args(self.database.iter().map(|database| format!("--database={database}")));
         for (name, values) in [("table", &self.table), ("key", &self.key), ("limit", &self.limit)] {
             command.args(values.iter().map(|value| format!("--{name}={value}")));
         }
-        let login = &self.endpoints.login;
-        for (option, file) in [("--ca-file=", &login.ca_file), ("--cert-file=", &login.cert_file)] {
+        let cert_file = self.endpoints.login.cert_file.as_deref();
+        for (option, file) in [("--ca-file=", ca_file), ("--cert-file=", cert_file)] {
             if let Some(file) = file {
                 let mut argument = OsString::from(option);
                 argument.push(file);

@@ -154,7 +154,7 @@ enum BranchVerb {
     Create {
         #[command(flatten)]
         new: New,
-        /// Drop the branch so long after its last write, such as 12h or never (default: 7d)
+        /// Drop the branch so long after its last write, even with unmerged changes, such as 12h
         #[arg(long, value_name = "TIME")]
         expire_after: Option<String>,
         /// First drop the branch that has this name, and discard its unmerged changes

@@ -63,7 +63,7 @@ enum Progress {
 pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let manifest = project::manifest(&arguments.folder).map_err(Exit::usage)?;
     let folder = manifest.parent().expect("a manifest is in a folder");
-    let connector = endpoints.login.connector().await?;
+    let connector = endpoints.connector().await?;
     let (component, progress) = (None, Progress::Due);
     let mut publisher = Publisher {
         endpoints,

@@ -97,7 +97,7 @@ impl Reader {
             }
         };
         let frontends = endpoints.listed()?.into_iter().map(|it| (it, Frontend::default()));
-        let (connector, frontends) = (endpoints.login.connector().await?, frontends.collect());
+        let (connector, frontends) = (endpoints.connector().await?, frontends.collect());
         Ok(Self { connector, filter, frontends, listed: None, seen: BTreeSet::new() })
     }
 

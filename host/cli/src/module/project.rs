@@ -1,8 +1,11 @@
 //! Builds the folder of an author: a crate, a module in TypeScript, or a rule in JavaScript.
 
+use std::io::stderr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use quorate::config::encoding;
+use serde::de::IgnoredAny;
 
 use super::cargo::{self, Built, command};
 use super::template::{JAVASCRIPT_RULE, TYPESCRIPT_MODULE};
@@ -56,9 +59,24 @@ async fn build_typescript(folder: &Path) -> anyhow::Result<Built> {
 }
 
 async fn run_npm_build(folder: &Path, kind: &str) -> anyhow::Result<()> {
+    let package = folder.join("package.json");
+    check_package(&package).with_context(|| format!("cannot read {}", package.display()))?;
+
     table::print_error(&format!("building the {kind}: npm run build"));
-    let status = command("npm", folder).args(["run", "--silent", "build"]).status().await;
+    let mut npm = command("npm", folder);
+    let status = npm.args(["run", "--loglevel=error", "build"]).stdout(stderr()).status().await;
     let status = status.context("cannot run npm; install Node.js")?;
     ensure!(status.success(), "the {kind} does not build; the errors are above");
+    Ok(())
+}
+
+/// Refuses a `package.json` that npm would refuse without a line, or read with broken letters.
+fn check_package(file: &Path) -> anyhow::Result<()> {
+    let bytes = encoding::read_bytes(file)?;
+    ensure!(
+        !matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]),
+        "line 1 has the byte order mark of UTF-16; save the file as UTF-8"
+    );
+    serde_json::from_str::<IgnoredAny>(&encoding::decode(&bytes)?)?;
     Ok(())
 }

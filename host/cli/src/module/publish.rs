@@ -79,7 +79,7 @@ pub(super) struct Listed {
 
 pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let folder = &arguments.folder;
-    let connector = endpoints.login.connector().await?;
+    let connector = endpoints.connector().await?;
     let file = if folder.is_file() {
         folder.clone()
     } else {

@@ -50,7 +50,7 @@ pub struct Backup {
 
 /// Returns the views that arrive within the time limit. Fails if there is none.
 pub async fn all(endpoints: &Endpoints, limit: Duration) -> Result<Answers, Exit> {
-    let connector = &endpoints.login.connector().await?;
+    let connector = &endpoints.connector().await?;
     let mut open: BTreeSet<&str> = endpoints.addresses().collect();
     let mut calls = FuturesUnordered::new();
     for endpoint in open.iter().copied() {
@@ -153,6 +153,7 @@ fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
 
     let upgrades = rows.rows.iter().filter_map(|row| text(&rows, row, "Upgrade"));
     notes.extend(upgrades.collect::<BTreeSet<_>>());
+    notes.extend(insecure(&rows));
     Some(View {
         endpoint: endpoint.to_owned(),
         cluster: text(&rows, first, "ClusterId")?,
@@ -162,6 +163,20 @@ fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
         dropped_voters: votes.into_iter().map(|warning| warning.message).collect(),
         notes,
         frontends: rows.rows.iter().map(|row| frontend(&rows, row)).collect::<Option<_>>()?,
+    })
+}
+
+/// Returns a note about the frontends that run with `insecure`, if there are any.
+fn insecure(rows: &Rows) -> Option<String> {
+    let is_insecure = |row: &&Row| text(rows, row, "Insecure").as_deref() == Some("true");
+    let address =
+        |row: &Row| Some(format!("{}:{}", text(rows, row, "IP")?, text(rows, row, "EditLogPort")?));
+    let found: Vec<_> = rows.rows.iter().filter(is_insecure).filter_map(address).collect();
+    (!found.is_empty()).then(|| {
+        format!(
+            "insecure = true permits clear text, and no password for root: {}",
+            found.join(", ")
+        )
     })
 }
 

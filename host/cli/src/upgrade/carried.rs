@@ -5,7 +5,7 @@ use std::ops::Range;
 pub const NAME: &str = "catalog";
 /// Name and version.
 pub const MODULE: &str = concat!("catalog@", env!("QUORATE_CATALOG_VERSION"));
-pub const SCHEMA: u32 = 9;
+pub const SCHEMA: u32 = 10;
 /// The schemas that the catalog migrates, step by step while clients work.
 pub const MIGRATES_FROM: Range<u32> = 1..SCHEMA;
 

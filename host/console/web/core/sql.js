@@ -208,5 +208,7 @@ export function destroys(statement) {
 export function hasSecret(statement) {
   const words = /identified|password|secret|credential|access[_-]?key|qr[tl]_|\beyJ/i;
   const property = /(key|token|pwd|connection.string|authorization)[\w.-]*["']\s*=/i;
-  return words.test(statement) || property.test(statement);
+  // Only a service knows which of its arguments are secrets.
+  const call = /\bcall\s[^(]*\(\s*[^\s)]/i;
+  return words.test(statement) || property.test(statement) || call.test(statement);
 }

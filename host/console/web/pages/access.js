@@ -62,7 +62,7 @@ function Users({ user, offer }) {
       ],
       [
         "Login",
-        (row) => (row.Password === "Yes" ? muted("password") : badge("no password", "warn")),
+        (row) => (row.Password === "Yes" ? muted("password") : badge("no password", "info")),
       ],
       [
         "Roles",
@@ -105,6 +105,7 @@ function Groups() {
       all,
       [
         ["Group", (row) => anchor(row.Group, link(["access", "groups", row.Group])), "name"],
+        ["Provider", (row) => muted(row.Integration ?? "")],
         ["Roles", (row) => roleBadges(row.Roles.split(", ").filter(Boolean)), "wide"],
       ],
       "No group has a role.",

@@ -51,14 +51,14 @@ pub use file::{expand, parse, parse_option};
 pub use forms::is_unset;
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
-pub use last_run::{ADDRESS_KEYS, REGISTRY_SOURCE};
+pub use last_run::{ADDRESS_KEYS, REGISTRY_SOURCE, has_run_with};
 pub use logs::LogSettings;
 pub use members::MemberSettings;
 use networks::{Network, Trusted};
 pub use proxies::Proxies;
 pub use starrocks::Foreign;
 pub use stop::StopDelay;
-pub use tls::{Port, TlsMode, TlsSettings};
+pub use tls::{Port, SECRETS_FOLDER, TlsMode, TlsSettings};
 use tracing_subscriber::EnvFilter;
 
 /// Election timing for a kind of network; see `raft::Profile` for the timeouts. A frontend with a
@@ -109,8 +109,7 @@ pub struct Config {
     /// The host name or IP address under which other frontends and clients reach this frontend. For
     /// the default, see [`address`].
     pub frontend_address: String,
-    /// The addresses from which clients may connect. Default: only this machine, because
-    /// `root` has no password at first.
+    /// The addresses from which clients may connect. Default: only this machine.
     pub trusted: Trusted,
     /// Networks from which frontends may connect with an address other than their registered one,
     /// for example behind NAT or in containers. Default: none.
@@ -124,10 +123,10 @@ pub struct Config {
     pub public_metrics: bool,
     /// The time for which a frontend that stops is not ready and still serves.
     pub stop_delay: StopDelay,
-    /// The folder with certificates and keys, and the mode of TLS at each port. Default: no TLS.
+    /// The folder with certificates and keys, and the mode of TLS at each port.
     pub tls: TlsSettings,
     /// A file whose first line becomes the password of `root` if `root` has none when this frontend
-    /// starts. Default: none.
+    /// starts. Default: a founding generates the password.
     pub root_password_file: Option<PathBuf>,
     /// The lifetime of login tokens in seconds. Default 3600.
     pub login_token_seconds: NonZeroU32,
@@ -316,9 +315,7 @@ impl Config {
             http_hosts: [get("http_hosts").list(), proxies::checked_hosts(settings)?].concat(),
             public_metrics: get("public_metrics").parsed("true or false")?,
             stop_delay: StopDelay::parse(&get("stop_delay_seconds"), bind_address)?,
-            tls: TlsSettings::parse(get("tls_dir").text(), get("tls").text()).ok_or_else(|| {
-                get("tls").wrong("off, prefer or require; for one port http_port=prefer")
-            })?,
+            tls: TlsSettings::read(settings)?,
             root_password_file: get("root_password_file").path(),
             login_token_seconds: get("login_token_seconds").parsed("a number above 0")?,
             edit_log_port: get("edit_log_port").port()?,
@@ -377,6 +374,12 @@ impl Config {
     pub fn login_without_majority(&self) -> Option<Duration> {
         let seconds = Value::of(&self.settings, "login_without_majority_seconds");
         seconds.text().parse().ok().map(Duration::from_secs)
+    }
+
+    /// Returns the value of `insecure`, which permits a `root` without a password, and clear text
+    /// between machines.
+    pub fn is_insecure(&self) -> bool {
+        self.tls.is_insecure
     }
 
     /// Returns the value of `console_rows`.

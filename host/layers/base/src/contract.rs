@@ -17,6 +17,13 @@ use crate::types::Room;
 /// The name of the module that ships with the program.
 pub const SHIPPED_MODULE: &str = CATALOG_MODULE;
 
+/// Returns whether a module is a version of the one that ships. That has only definitions and
+/// system tables, for which StarRocks' rules on transactions, case and consistency hold. Any other
+/// module has an application's data. A service may have the same name, but has an interface.
+pub fn is_shipped(module: &Description, has_api: bool) -> bool {
+    module.name == SHIPPED_MODULE && !has_api
+}
+
 /// A statement that the host sends to the default module. `Display` gives its text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ContractStatement<'a> {

@@ -219,6 +219,8 @@ pub struct Connection {
     peer: SocketAddr,
     place: Place,
     origin_of: OriginOf,
+    /// True if the connection has no TLS, although it needs that for secrets.
+    is_exposed: bool,
     /// True until the first data arrives.
     is_silent: bool,
     /// The end of the time for the first data, and later of the time for a stranger.
@@ -235,8 +237,13 @@ impl Connection {
         (peer, place, origin_of): (SocketAddr, Place, OriginOf),
     ) -> Self {
         let limit = Some(Box::pin(sleep(FIRST_DATA_TIMEOUT)));
-        let (is_silent, stalled) = (true, None);
-        Self { stream, certificate, peer, place, origin_of, is_silent, limit, stalled }
+        let (is_exposed, is_silent, stalled) = (false, true, None);
+        Self { stream, certificate, peer, place, origin_of, is_exposed, is_silent, limit, stalled }
+    }
+
+    /// Returns whether the connection may carry only probes, because it lacks TLS.
+    pub fn is_exposed(&self) -> bool {
+        self.is_exposed
     }
 
     /// Returns the address of the other side.

@@ -1,11 +1,15 @@
 //! TLS for all ports, and the proof by which frontends recognise each other.
 //!
-//! The folder `tls_dir` has certificates and keys in PEM format. `quorate cert` writes these files:
+//! By default each frontend has the cluster's CA with its key ([`ClusterSecrets`]), and issues its
+//! own certificate, in memory. It gets the CA when it joins ([`JoinSecret`]).
+//!
+//! The folder `tls_dir` has the operator's own files in PEM format, which `quorate cert` writes:
 //!
 //! | file | content |
 //! |---|---|
 //! | `node.crt`, `node.key` | the certificate of this frontend and its key, for clients and for other frontends |
 //! | `ca.crt` | the CAs that have issued the certificates of frontends and of clients |
+//! | `ca.key` | instead of `node.crt`: the key with which this frontend issues its certificate |
 //! | `client-ca.crt` | optional: the CAs for certificates of clients, instead of `ca.crt` |
 //! | `server.crt`, `server.key` | optional: the certificate that clients see, for example of a public CA |
 //! | `cluster.secret` | a secret that all frontends share, if they have no certificates |
@@ -19,11 +23,13 @@
 
 mod attempts;
 mod certificate;
+mod cluster_secrets;
 mod credentials;
 mod faults;
 mod files;
 mod handshake;
 pub mod issue;
+mod join;
 mod names;
 mod report;
 mod secret;
@@ -35,28 +41,33 @@ mod trial;
 use std::io;
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwapOption;
 pub use certificate::PeerCertificate;
-use credentials::{Credentials, PEER_PROTOCOL};
+pub use cluster_secrets::{ClusterSecrets, JOIN_SECRET, ROOT_PASSWORD, issuing_ca_file};
+use credentials::{Caller, Credentials, JOIN_PROTOCOL, PEER_PROTOCOL};
 pub use faults::{TlsEffect, TlsFault};
 use files::Files;
-pub use files::{CA, NODE, SECRET};
+pub use files::{CA, CA_KEY, NODE, SECRET};
+pub use join::{JoinProof, JoinSecret, helper_id_of_token};
 pub use names::Names;
 use parking_lot::Mutex;
 pub use report::problem_of;
 use report::{Calls, Refusals, reason};
+use rustls::server::Acceptor;
 pub use stream::Stream;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, timeout};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 pub use trial::PeerAnswer;
 
+use crate::config::networks::Trusted;
 use crate::config::{ADDRESS_KEYS, Config, ConfigError, Port, TlsMode, TlsSettings};
 use crate::types::Address;
 
@@ -70,6 +81,10 @@ const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Interval of these warnings.
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
+/// The remedy if a frontend that joins cannot trust its helper.
+const UNPROVEN_HELPER: &str = "check that join.secret or the join token is of the helper's \
+                               cluster. If that has certificates of an operator, set tls_dir too";
+
 /// Returns the addresses of the other frontends.
 pub type PeerList = dyn Fn() -> Vec<Address> + Send + Sync;
 
@@ -78,8 +93,14 @@ pub struct Tls {
     settings: TlsSettings,
     /// The address at which other frontends call this one, and then the further names for clients.
     hosts: Vec<String>,
-    /// `None` if `tls_dir` is not set.
+    /// Knows the addresses of this machine.
+    trusted: Trusted,
+    /// `None` if there are no files.
     current: ArcSwapOption<Credentials>,
+    /// The last way to call others, while this frontend joins.
+    joining: ArcSwapOption<Caller>,
+    /// True if another frontend has called while this one had no files to answer with.
+    was_called: AtomicBool,
     /// Changed files that the other frontends have not accepted yet.
     pending: ArcSwapOption<Credentials>,
     /// Weak, because the cluster that knows the frontends owns this value.
@@ -106,7 +127,7 @@ pub struct TlsStatus {
 }
 
 impl Tls {
-    /// Reads the files in `tls_dir`. Without this key, no port has TLS.
+    /// Reads the files in `tls_dir`, and the CA in `meta_dir`. Without any, no port has TLS.
     ///
     /// # Errors
     /// If a file cannot be used, or a port requires TLS and its files are missing.
@@ -121,12 +142,17 @@ impl Tls {
         let settings = config.tls.clone();
         let mut hosts = vec![config.frontend_address.clone()];
         hosts.extend_from_slice(&config.http_hosts);
-        let current = match &settings.dir {
-            Some(dir) => Some(Arc::new(read(dir, &settings, &hosts).map_err(wrong)?)),
-            None => None,
-        };
+        let bound = config.bind_address.to_string();
+        if !config.bind_address.is_unspecified()
+            && settings.dir.is_none()
+            && !hosts.contains(&bound)
+        {
+            hosts.push(bound);
+        }
+        let current = read(&settings, &hosts).map_err(wrong)?;
         let is_required = |port: &Port| settings.chosen(*port) == Some(TlsMode::Require);
         if current.is_none()
+            && settings.is_insecure
             && let Some(port) = Port::ALL.into_iter().find(is_required)
         {
             let key = port.key();
@@ -137,7 +163,10 @@ impl Tls {
         Ok(Arc::new(Self {
             settings,
             hosts,
+            trusted: config.trusted.clone(),
             current: ArcSwapOption::new(current),
+            joining: ArcSwapOption::empty(),
+            was_called: AtomicBool::new(false),
             pending: ArcSwapOption::empty(),
             peers: Mutex::default(),
             problem: Mutex::default(),
@@ -153,6 +182,39 @@ impl Tls {
         let current = self.current.load_full();
         let is_possible = current.is_some_and(|current| current.servers[port as usize].is_some());
         if is_possible { self.settings.mode(port) } else { TlsMode::Off }
+    }
+
+    /// Returns whether this frontend has the files for TLS at all ports.
+    pub fn is_complete(&self) -> bool {
+        self.current.load_full().is_some_and(|current| current.servers.iter().all(Option::is_some))
+    }
+
+    /// Returns whether a caller at this address may use a port without TLS. Without `insecure`,
+    /// only clients on this machine may: no network sees their secrets, and they still log in.
+    pub fn admits_plain(&self, port: Port, peer: IpAddr) -> bool {
+        let is_local_client = port != Port::EditLog && self.trusted.is_here(peer);
+        self.mode(port) != TlsMode::Require && (self.settings.is_insecure || is_local_client)
+    }
+
+    /// Lets calls also go to helpers whose key pair has this id, until [`restart`](Self::restart).
+    pub fn trust_helpers(&self, helper_id: &str) {
+        self.joining.store(Some(Arc::new(Caller::joining(helper_id))));
+    }
+
+    /// Uses the files that a founding or a join has just written, without a trial. Blocks.
+    ///
+    /// # Errors
+    /// If a file cannot be used.
+    pub fn restart(&self) -> Result<(), String> {
+        self.current.store(read(&self.settings, &self.hosts)?);
+        self.joining.store(None);
+        Ok(())
+    }
+
+    /// Returns whether a member of some cluster has called this frontend, which could not answer
+    /// for lack of files. The caller has proved nothing.
+    pub fn was_called_in_vain(&self) -> bool {
+        self.was_called.load(Ordering::Relaxed)
     }
 
     /// Returns whether a port answers a TLS handshake, if only to try pending files.
@@ -182,17 +244,14 @@ impl Tls {
         stream: TcpStream,
     ) -> io::Result<(Stream, Option<Arc<PeerCertificate>>)> {
         let current = self.current.load_full();
-        let config = current.as_ref().and_then(|current| current.servers[port as usize].clone());
-        let config =
-            config.ok_or_else(|| io::Error::other("there is no certificate for this port"));
         let is_frontend = port == Port::EditLog;
-        let mut stream = match self.pending.load_full() {
-            Some(pending) if is_frontend => {
-                // The future is large, and rarely needed.
-                let begun = Box::pin(trial::answer(&pending, stream)).await?;
-                begun.into_stream(config?).await?
-            }
-            _ => TlsAcceptor::from(config?).accept(stream).await?,
+        let (mut stream, is_joining) = if is_frontend {
+            // The future is large, and rarely needed.
+            Box::pin(self.answer_frontend(current.as_deref(), stream)).await?
+        } else {
+            let config =
+                current.as_ref().and_then(|current| current.servers[port as usize].clone());
+            (TlsAcceptor::from(config.ok_or_else(no_certificate)?).accept(stream).await?, false)
         };
         let session = stream.get_ref().1;
         let waits = session.alpn_protocol() == Some(PEER_PROTOCOL);
@@ -207,7 +266,7 @@ impl Tls {
         }
         // A client may have a certificate of the same CA.
         let certificate = certificate.filter(|certificate| certificate.is_of_host());
-        if certificate.is_none() && self.mode(port) == TlsMode::Require {
+        if certificate.is_none() && !is_joining && self.mode(port) == TlsMode::Require {
             let reason = "the certificate of the caller is not for a host";
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
@@ -218,6 +277,32 @@ impl Tls {
         Ok((Stream::Tls(Box::new(stream.into())), certificate))
     }
 
+    /// Answers a handshake at `edit_log_port` with the files that the caller asks for. Also returns
+    /// whether the caller has no certificate, because it wants to join.
+    async fn answer_frontend(
+        &self,
+        current: Option<&Credentials>,
+        stream: TcpStream,
+    ) -> io::Result<(TlsStream<TcpStream>, bool)> {
+        let begun = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+        let [is_peer, is_joining, is_trial] = [PEER_PROTOCOL, JOIN_PROTOCOL, trial::TRIAL_PROTOCOL]
+            .map(|wanted| begun.client_hello().alpn().into_iter().flatten().any(|it| it == wanted));
+        let server_of = |files: &Credentials| files.servers[Port::EditLog as usize].clone();
+
+        if is_trial && let Some(pending) = self.pending.load_full().as_deref().and_then(server_of) {
+            trial::answer(pending, begun).await?;
+            return Err(io::Error::other("the caller has only tried the changed files"));
+        }
+        if is_joining && let Some(config) = current.and_then(|files| files.for_joins.clone()) {
+            return Ok((begun.into_stream(config).await?, true));
+        }
+        let Some(config) = current.and_then(server_of) else {
+            self.was_called.fetch_or(is_peer && !is_joining, Ordering::Relaxed);
+            return Err(no_certificate());
+        };
+        Ok((begun.into_stream(config).await?, false))
+    }
+
     /// Connects to another frontend, with TLS if `edit_log_port` is not `Off`. In the mode `Prefer`
     /// a connection without TLS follows if the other side cannot use TLS, or one side refuses the
     /// certificate of the other.
@@ -226,11 +311,14 @@ impl Tls {
     /// If the address does not answer, or TLS is required and fails. The kind is `InvalidData` if
     /// TLS failed.
     pub async fn connect(&self, to: &Address) -> io::Result<Stream> {
-        let mode = self.mode(Port::EditLog);
+        let mode =
+            if self.settings.is_insecure { self.mode(Port::EditLog) } else { TlsMode::Require };
         let current = self.current.load_full().filter(|_| mode != TlsMode::Off);
+        let joining = self.joining.load_full();
         let tcp = || self.names.connect_to_peer(&to.host, to.port);
         let mut problem = None;
-        for caller in current.iter().flat_map(|current| &current.callers) {
+        let callers = current.as_ref().map_or(&[][..], |current| &current.callers[..]);
+        for caller in callers.iter().chain(joining.as_deref()) {
             match caller.connect(tcp().await?, &to.host).await {
                 Ok(stream) => {
                     self.calls.note(to, mode, None);
@@ -239,13 +327,15 @@ impl Tls {
                 Err(error) => problem = problem.or_else(|| Some(reason(&error))),
             }
         }
-        self.calls.note(to, mode, problem.as_deref());
-        match problem {
-            Some(problem) if mode == TlsMode::Require => {
-                Err(io::Error::new(io::ErrorKind::InvalidData, problem))
-            }
-            _ => tcp().await.map(Stream::Plain),
+        if callers.is_empty() {
+            problem = problem.map(|problem| format!("{problem}; {UNPROVEN_HELPER}"));
         }
+        self.calls.note(to, mode, problem.as_deref());
+        if mode != TlsMode::Require {
+            return tcp().await.map(Stream::Plain);
+        }
+        let problem = problem.unwrap_or_else(|| "this frontend has no certificate".to_owned());
+        Err(io::Error::new(io::ErrorKind::InvalidData, problem))
     }
 
     /// Returns why the last attempt to use TLS with another frontend has failed, if it has.
@@ -311,9 +401,16 @@ impl Tls {
     /// Reads the files if they have changed. If they cannot be used, keeps the old ones. Otherwise
     /// uses them at once, or leaves them pending if other frontends must accept them first.
     fn reload(&self) {
-        let Some(dir) = &self.settings.dir else { return };
+        self.reload_on(today());
+    }
+
+    fn reload_on(&self, day: i64) {
         let old = self.current.load_full();
-        let changed = Files::read(dir).and_then(|files| {
+        let changed = Files::load(&self.settings, &self.hosts, day).and_then(|files| {
+            let Some(files) = files else {
+                let gone = format!("the CA in {} is gone", self.settings.secrets_dir.display());
+                return if old.is_some() { Err(gone) } else { Ok(None) };
+            };
             if old.as_ref().is_some_and(|old| old.digest == files.digest()) {
                 return Ok(None);
             }
@@ -328,7 +425,7 @@ impl Tls {
                 self.pending.store(None);
                 *self.problem.lock() = None;
             }
-            Ok(Some(new)) if self.peers().is_empty() => self.adopt(new),
+            Ok(Some(new)) if old.is_none() || self.peers().is_empty() => self.adopt(new),
             Ok(Some(new)) => self.pending.store(Some(new)),
             Err(reason) => {
                 self.pending.store(None);
@@ -363,9 +460,11 @@ impl Tls {
         self.current.store(Some(new));
         self.pending.store(None);
         *self.problem.lock() = None;
-        if let Some(dir) = &self.settings.dir {
-            crate::logging::info!("uses the changed files in {} from now on", dir.display());
-        }
+        crate::logging::info!("uses the changed files in {} from now on", self.dir().display());
+    }
+
+    fn dir(&self) -> &Path {
+        self.settings.dir.as_ref().unwrap_or(&self.settings.secrets_dir)
     }
 
     /// Notes why changed files are not used, and logs each reason once.
@@ -384,7 +483,7 @@ impl Tls {
         if left > RENEWAL_TIME.as_secs().cast_signed() {
             return false;
         }
-        let dir = self.settings.dir.iter().map(|dir| dir.display().to_string()).collect::<String>();
+        let dir = self.dir().display();
         if left > 0 {
             let days = left / (24 * 3600);
             crate::logging::warn!(
@@ -399,13 +498,17 @@ impl Tls {
     }
 }
 
-/// Reads the files in a folder for the first time.
-fn read(dir: &Path, settings: &TlsSettings, hosts: &[String]) -> Result<Credentials, String> {
-    let files = Files::read(dir)?;
+fn no_certificate() -> io::Error {
+    io::Error::other("there is no certificate for this port")
+}
+
+/// Reads the files for the first time. Returns `None` if there are none.
+fn read(settings: &TlsSettings, hosts: &[String]) -> Result<Option<Arc<Credentials>>, String> {
+    let Some(files) = Files::load(settings, hosts, today())? else { return Ok(None) };
     for file in files.exposed() {
         crate::logging::warn!("other users of this machine can read {file}: run chmod 600 on it");
     }
-    Credentials::new(&files, settings, hosts)
+    Credentials::new(&files, settings, hosts).map(|read| Some(Arc::new(read)))
 }
 
 /// Checks that changed files are no step back: each port keeps its TLS, no certificate that has
@@ -426,6 +529,11 @@ fn check_replacement(old: &Credentials, new: &Credentials, hosts: &[String]) -> 
         faults::check_names_kept(old, new, hosts)?;
     }
     faults::check_none_added(old, new)
+}
+
+/// Returns the number of days since 1970.
+fn today() -> i64 {
+    now() / (24 * 3600)
 }
 
 /// Returns the present time in seconds since 1970.

@@ -39,7 +39,7 @@ pub(crate) use acting::ActingToken;
 pub use attempt::Attempt;
 use exchange_key::ExchangeKey;
 pub use external::is_external_name;
-pub use password::{Scramble, verifier};
+pub use password::{Scramble, verifier, verifier_at};
 use pauses::Pauses;
 pub use provider_token::ProviderToken;
 pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
@@ -84,6 +84,9 @@ pub struct Login {
     pub external: Option<Arc<ExternalUser>>,
     /// That token, which is checked again when the accounts change.
     pub provider_token: Option<Arc<ProviderToken>>,
+    /// The hashes of the password with which the client logged in, or for which it got its login
+    /// token. The login ends with that password.
+    pub password: Option<Verifier>,
 }
 
 impl Login {
@@ -95,10 +98,11 @@ impl Login {
     /// Checks that the client may go on with this login, as far as its credentials are concerned.
     ///
     /// # Errors
-    /// 1045 if the token with which the client logged in was dropped or has expired, or if the
-    /// client logged in without a password and `root` has one now.
+    /// 1045 if the token with which the client logged in was dropped or has expired, if its
+    /// password was changed, or if the client logged in without a password and needs one now.
     pub fn check(&self, accounts: &Accounts) -> Result<(), Failure> {
         accounts.check_open(&self.caller)?;
+        self.check_password(accounts)?;
         let end_us = self.token.map_or(u64::MAX, |id| Credential::Token(id).expires_us(accounts));
         let now_us = u64::try_from(wall_clock_us()).unwrap_or(0);
         let is_trusted = |user| accounts.integrations().contains_key(user);
@@ -112,6 +116,32 @@ impl Login {
              one",
             self.account
         );
+        Err(Failure::of(errors::ACCESS_DENIED, message))
+    }
+
+    /// Makes the login depend on the password that its user has in `accounts`.
+    pub(crate) fn bind_to_password(&mut self, accounts: &Accounts) {
+        // `Accounts::check_open` ends the logins of `root` without a password.
+        let is_open = self.caller.id == ROOT_USER && accounts.is_open();
+        let user = if is_open { None } else { accounts.users().get(&self.caller.id) };
+        self.password = user.map(|user| user.verifier.clone());
+    }
+
+    fn check_password(&self, accounts: &Accounts) -> Result<(), Failure> {
+        // A dropped user gets another message, from the check of the privileges.
+        let (Some(used), Some(user)) = (&self.password, accounts.users().get(&self.caller.id))
+        else {
+            return Ok(());
+        };
+
+        let reason = if accounts.refuses_passwords(self.caller.id) {
+            "has no password; log in with a token or a certificate"
+        } else if !user.verifier.has_password_of(used) {
+            "has a new password; log in again"
+        } else {
+            return Ok(());
+        };
+        let message = format!("Access denied: user {} {reason}", self.account);
         Err(Failure::of(errors::ACCESS_DENIED, message))
     }
 }
@@ -266,7 +296,7 @@ impl Logins {
         let password = Credential::Password(login.caller.id);
         let credential = login.token.map_or(password, Credential::Token);
         let accounts = self.accounts();
-        // A user without a password has an empty proof.
+        // While `root` has no password, its proof is empty.
         let proof = self.known.get(&credential).map_or_else(Vec::new, |known| known.proof.clone());
         let (expires_us, valid) = self.validity(credential, &accounts);
         let token = match login.until_us.is_none() && credential.accepts(&proof, &accounts) {
@@ -323,6 +353,10 @@ impl Logins {
         encrypted: Vec<u8>,
         scramble: Scramble,
     ) -> Result<Option<Vec<u8>>, Failure> {
+        // Making a key takes long, and no client can have used it.
+        if self.exchange_key.get().is_none() {
+            return Ok(None);
+        }
         self.with_exchange_key(move |key| key.open(&encrypted, &scramble)).await
     }
 
@@ -470,6 +504,7 @@ fn login(accounts: &Accounts, user: u64) -> Option<Login> {
         until_us: None,
         external: None,
         provider_token: None,
+        password: None,
     })
 }
 
@@ -478,6 +513,7 @@ fn login(accounts: &Accounts, user: u64) -> Option<Login> {
 fn login_by_password(accounts: &Accounts, user: u64) -> Option<Login> {
     let mut login = login(accounts, user)?;
     login.caller.is_anonymous = user == ROOT_USER && accounts.is_open();
+    login.bind_to_password(accounts);
     Some(login)
 }
 

@@ -37,14 +37,14 @@ use crate::config::Port;
 use crate::proto::client::calls_server::CallsServer;
 use crate::proto::client::client_server::{Client as Service, ClientServer};
 use crate::proto::client::{
-    ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse, InstallModuleRequest,
-    InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse, SubscribeRequest,
-    SubscribeResponse,
+    ChangeKind, ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse,
+    InstallModuleRequest, InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse,
+    SubscribeRequest, SubscribeResponse,
 };
 use crate::session::credentials::CheckedClient;
 use crate::session::{
-    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, require,
-    while_permitted,
+    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, incoming,
+    privileges_to_save, require, while_permitted,
 };
 
 /// The maximum size of a message from a client, in bytes. It leaves room for the payload of the
@@ -58,6 +58,9 @@ const OPEN_MESSAGE_BYTES_MAX: usize = 8 << 10;
 const ANSWER_BYTES_FREE: usize = 4 << 10;
 /// The privileges for a subscription, which shows the rows of all modules.
 const SUBSCRIBE: AllOf = &[SystemPrivilege::Repository];
+/// The privileges that suffice for the changes of the cluster itself, which have no module's rows.
+/// A worker of maintenance learns from them which cluster it works for, and how far that is.
+const FOLLOW_CLUSTER: AllOf = &[SystemPrivilege::Maintain];
 /// The header in the answer to `Subscribe` with [`FrontendServices::recovery_us`].
 pub const RECOVERY_HEADER: &str = "quorate-recovery";
 /// The privileges for the installation of a module.
@@ -209,11 +212,13 @@ impl Service for ClientService {
         &self,
         request: Request<SaveSnapshotRequest>,
     ) -> Result<Response<Self::SaveSnapshotStream>, Status> {
-        let login = self.permit(&*client(&request)?, SAVE, "SaveSnapshot").await?;
+        let client = client(&request)?;
+        let needed = privileges_to_save(&self.services.logins().accounts(), &client.login.caller);
+        let login = self.permit(&client, needed, "SaveSnapshot").await?;
         let time = hold_time(&request)?;
         let begun = self.services.save_backup(request.into_inner().stale, time).await;
         let (parts, hold) = begun.map_err(|failure| status(&failure))?;
-        let mut response = replies(Ok(self.while_allowed(parts, login, SAVE)))?;
+        let mut response = replies(Ok(self.while_allowed(parts, login, needed)))?;
         hold.add_to(response.metadata_mut());
         Ok(response)
     }
@@ -224,10 +229,18 @@ impl Service for ClientService {
         &self,
         request: Request<SubscribeRequest>,
     ) -> Result<Response<Self::SubscribeStream>, Status> {
-        let login = self.permit(&*client(&request)?, SUBSCRIBE, "Subscribe").await?;
+        let client = client(&request)?;
+        let is_worker = request.get_ref().kinds == [i32::from(ChangeKind::Cluster)]
+            && self
+                .services
+                .logins()
+                .accounts()
+                .may(&client.login.caller, SystemPrivilege::Maintain);
+        let needed = if is_worker { FOLLOW_CLUSTER } else { SUBSCRIBE };
+        let login = self.permit(&client, needed, "Subscribe").await?;
         let changes = self.services.subscribe(request.into_inner()).await;
         let mut response: Response<Self::SubscribeStream> =
-            replies(changes.map(|changes| self.while_allowed(changes, login, SUBSCRIBE)))?;
+            replies(changes.map(|changes| self.while_allowed(changes, login, needed)))?;
         if let Some(us) = self.services.recovery_us() {
             response.metadata_mut().insert(RECOVERY_HEADER, us.into());
         }
@@ -434,7 +447,7 @@ mod tests {
         fake.close(&[DB_ADMIN]);
         let refused = client.save_snapshot(by(etl, SaveSnapshotRequest::default())).await;
         let refused = refused.unwrap_err();
-        assert!(refused.message().contains("the GRANT privilege"), "{refused}");
+        assert!(refused.message().contains("the BACKUP privilege"), "{refused}");
         fake.close(&[]);
         let module = tokio_stream::iter([InstallModuleRequest::default()]);
         let refused = client.install_module(by(etl, module)).await.unwrap_err();

@@ -52,6 +52,7 @@ fn routes(services: Arc<dyn FrontendServices>) -> Router {
     console::routes(&services)
         .route("/v1/{*path}", any(signpost::to_rest))
         .merge(others)
+        .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check_encryption))
         .layer(middleware::from_fn_with_state(Arc::clone(&services), traced))
         .with_state(services)
 }
@@ -154,7 +155,7 @@ mod tests {
     fn a_stranger_reads_the_reason_without_its_details() {
         let trusted = Trusted::new(Vec::new(), Vec::new());
         let read = |address: [u8; 4]| {
-            let peer = Peer { address: address.into(), certificate: None };
+            let peer = Peer { address: address.into(), certificate: None, is_exposed: false };
             shown("waiting to join: ask fe1:9010".to_owned(), &trusted, &peer)
         };
         assert_eq!(read([203, 0, 113, 9]), "waiting to join");

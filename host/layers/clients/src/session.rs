@@ -15,8 +15,8 @@
 //!    statement.
 //!
 //! Each statement is a transaction of its own, and is durable when it is answered. `BEGIN`,
-//! `COMMIT` and `autocommit` are accepted because clients send them. `ROLLBACK` cannot undo
-//! anything: if statements changed something since `BEGIN`, it returns a warning.
+//! `COMMIT` and `autocommit` are accepted because clients send them, and `transaction` refuses the
+//! statements that would rely on them.
 //!
 //! [`Sessions`] is the registry of one frontend's sessions, with `SHOW PROCESSLIST` and `KILL`. The
 //! id of a session tells its frontend, so `KILL` also ends sessions of other frontends. The servers
@@ -47,6 +47,7 @@ pub mod lasting;
 mod line_queue;
 mod live;
 mod local;
+mod outline;
 mod permission;
 mod prepared;
 mod relations;
@@ -62,6 +63,7 @@ mod tally;
 #[cfg(test)]
 mod tests;
 pub mod trace;
+mod transaction;
 mod variables;
 mod watch;
 pub mod web;
@@ -69,12 +71,11 @@ pub mod web;
 use std::sync::Arc;
 use std::time::Duration;
 
-use answer::Transaction;
 pub(crate) use application::HostRoute;
 pub use application::{ActiveModule, Application, BATCH_CALLS_MAX, BATCH_PATH, types_in};
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Statement, StatementContext};
-pub use backups::{BackupHold, BackupStatus, SAVE};
+pub use backups::{BackupHold, BackupStatus, privileges_to_save};
 use diagnostics::Diagnostics;
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
@@ -104,6 +105,8 @@ pub use show::filtered;
 pub use steps::{FollowUp, Steps};
 pub use tally::Counted;
 use tokio_util::sync::CancellationToken;
+use transaction::Transaction;
+pub use transaction::TransactionDemands;
 use variables::{SessionValues, Values};
 pub use watch::{LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
@@ -145,6 +148,8 @@ pub struct Session {
     changes: Changes,
     last_query_id: String,
     released: bool,
+    /// True if the client's next statement gets another session.
+    has_one_statement: bool,
     interactive: bool,
     /// The names of the cipher and of the version of TLS. Both are empty without TLS.
     cipher: [String; 2],
@@ -182,6 +187,7 @@ impl Session {
             changes: Changes::default(),
             last_query_id: String::new(),
             released: false,
+            has_one_statement: false,
             interactive: false,
             cipher: <_>::default(),
         }
@@ -283,7 +289,8 @@ impl Session {
     }
 
     /// Sets `read_consistency`, `query_timeout` and `wait_lsn`, for protocols that send them with
-    /// each statement. The timeout is rounded down to whole seconds, but is at least one second.
+    /// each statement, and open a session for each. The timeout is rounded down to whole seconds,
+    /// but is at least one second.
     pub fn set_options(
         &mut self,
         consistency: Consistency,
@@ -291,6 +298,9 @@ impl Session {
         wait_lsn: LogPosition,
     ) {
         let name = match consistency {
+            // A stricter global value would keep the command line from a frontend without a leader.
+            Consistency::Auto if self.values.text("read_consistency") == "session" => "session",
+            Consistency::Auto => "auto",
             Consistency::Session => "session",
             Consistency::Linearizable | Consistency::LinearizableChange => "linearizable",
             Consistency::Bounded { max_staleness } => {
@@ -299,6 +309,8 @@ impl Session {
             }
             Consistency::Any => "any",
         };
+        self.has_one_statement = true;
+        self.store("autocommit", Value::Int(1));
         self.store("read_consistency", Value::from(name));
         self.store("query_timeout", signed(timeout.as_secs().max(1)));
         self.store("wait_lsn", Value::from(wait_lsn.to_string()));
@@ -409,7 +421,12 @@ impl Session {
                 Consistency::Bounded { max_staleness: Duration::from_millis(staleness_ms) }
             }
             "any" => Consistency::Any,
-            _ => Consistency::Session,
+            "session" => Consistency::Session,
+            // In StarRocks, this is the way to ask for the leader's state.
+            _ if self.values.text("follower_query_forward_mode") == "leader" => {
+                Consistency::Linearizable
+            }
+            _ => Consistency::Auto,
         }
     }
 
@@ -420,6 +437,7 @@ impl Session {
             module: self.module().map(str::to_owned),
             database: self.database.clone(),
             consistency: self.consistency(),
+            demands: TransactionDemands::default(),
             token: self.last_lsn,
             foreign_position: None,
             deadline: running.deadline,

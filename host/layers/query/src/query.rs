@@ -18,9 +18,10 @@
 //! StarRocks' own tables and views have columns but no rows: see [`definitions`].
 //!
 //! # Text
-//! Text columns compare without regard to ASCII case, like MySQL's default collation for ASCII.
-//! Results of functions, bytes, dates and JSON compare exactly. Bytes pass through SQLite as text
-//! without a character set, so that `key = 'abc'` and `key >= 'a'` work as expected.
+//! The text of system tables compares without regard to ASCII case, like MySQL's default collation
+//! for ASCII. A module's data compares by bytes, as its keys do: see [`TextKind`]. So do results of
+//! functions, bytes, dates and JSON. Bytes pass through SQLite as text without a character set, so
+//! that `key = 'abc'` and `key >= 'a'` work as expected.
 //!
 //! # Bounds
 //! Time: [`Limits::deadline`] and [`Cancel`] are checked every [`PROGRESS_OPERATIONS`] steps of
@@ -118,6 +119,23 @@ pub trait Relations: Send + Sync {
     fn descending_cursor(&self, _relation: &Relation) -> Option<&'static [u8]> {
         None
     }
+
+    /// Returns the meaning of the texts in a column.
+    fn text_kind(&self, _relation: &Relation, _column: usize) -> TextKind {
+        TextKind::Name
+    }
+}
+
+/// The meaning of a column's texts, which decides how they compare.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TextKind {
+    /// The column belongs to a system table, and ignores case. A query that also reads a module's
+    /// data ignores the case only where it compares the column with constants or other such names.
+    Name,
+    /// A module's data, which compares by bytes.
+    Data,
+    /// A UUID in a module's key. Its hexadecimal digits mean the same in either case.
+    Uuid,
 }
 
 /// A part of a relation's rows.

@@ -4,6 +4,6 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{faults, logging, types};
+use quorate_base::{config, faults, logging, types};
 
 pub mod storage;

@@ -48,9 +48,15 @@ impl Services {
                 };
                 groups.sort_by_key(|group| &group.name);
                 let row = |group: &Group| {
-                    vec![group.name.as_str().into(), role_names(accounts, group).join(", ").into()]
+                    let roles = role_names(accounts, group).join(", ");
+                    vec![
+                        group.name.as_str().into(),
+                        roles.into(),
+                        mapped_for(accounts, group).into(),
+                    ]
                 };
-                return listed(&["Group", "Roles"], groups.into_iter().map(row).collect());
+                let columns = ["Group", "Roles", "Integration"];
+                return listed(&columns, groups.into_iter().map(row).collect());
             }
             IntegrationStatement::ShowGrants(name) => {
                 if !accounts.groups_of(&caller).iter().any(|group| group.name == name) {
@@ -128,6 +134,12 @@ pub(super) fn grant_row(accounts: &Accounts, owner: &str, group: &Group) -> Vec<
     let (roles, group) = (role_names(accounts, group), group.name.clone());
     let grant = IntegrationStatement::GrantRoles { revoke: false, roles, group };
     vec![owner.into(), Value::Null, grant.to_string().into()]
+}
+
+/// Returns the name of the integration that a group was mapped for.
+fn mapped_for<'a>(accounts: &'a Accounts, group: &Group) -> Option<&'a str> {
+    let (id, _) = accounts.find_group(&group.name)?;
+    Some(&accounts.integrations().get(&accounts.integration_of_group(id)?)?.name)
 }
 
 fn role_names(accounts: &Accounts, group: &Group) -> Vec<String> {

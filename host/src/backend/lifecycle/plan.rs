@@ -103,8 +103,12 @@ fn add_changes(rows: &mut Properties, plan: &Plan) {
         match weight {
             Weight::Harmless => harmless.push(text),
             // The plan has these among its breaks.
-            Weight::Unused | Weight::Dropped | Weight::Lost | Weight::Unproven => {}
-            // Scripts go on only if `Breaking` is `nothing`, and most modules have such a table.
+            Weight::Unused
+            | Weight::Dropped
+            | Weight::Lost
+            | Weight::Unproven
+            | Weight::Widened => {}
+            // Scripts go on only if `Breaking` is `nothing`, and these need no token.
             Weight::NotChecked => unchecked.push(format!("not checked: {text}")),
             Weight::Pending => {
                 breaking.push(format!("unless the migration rewrites each row: {text}"))

@@ -125,11 +125,12 @@ impl RunCache {
     /// Takes in a run that has ended, and returns the run that its streams should hold.
     pub fn insert(&mut self, run: Run, round: &Round) -> Arc<Run> {
         // Streams that hold another run of this query must stay where a write finds them.
-        if let Some(known) = self.current.get(&run.key).filter(|known| known.serves(run.lsn)) {
+        let is_usable = |known: &&Arc<Run>| !known.has_expired() && known.is_exact_at(run.began);
+        let known = self.current.get(&run.key).filter(is_usable);
+        if let Some(known) = known.filter(|known| known.lsn <= run.lsn) {
             return Arc::clone(known);
         }
-        let run = Arc::new(run);
-        let has_newer = self.current.get(&run.key).is_some_and(|known| !known.has_expired());
+        let (run, has_newer) = (Arc::new(run), known.is_some());
         if has_newer || round.has_missed(&run.reads) {
             run.outdated.cancel();
         } else {

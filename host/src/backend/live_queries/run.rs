@@ -25,6 +25,8 @@ use crate::wasm::{ClientSession, Evaluation, ReadError, thread_time};
 const RUN_TIME_MAX: Duration = Duration::from_secs(5);
 /// The time after which a query runs again if it has lacked time or memory, which can pass.
 const RETRY_TIME: Duration = Duration::from_secs(10);
+/// The time after which a query runs again if it has read the clock, and has named no time.
+const CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// The least time for which a result is valid, whatever its query has said.
 const VALID_TIME_MIN: Duration = Duration::from_millis(50);
 /// The greatest such time. The frontend's clock can be set meanwhile.
@@ -59,11 +61,14 @@ pub(super) struct Run {
     pub lsn: Lsn,
     pub result: LiveResult,
     pub reads: Reads,
+    pub began: Instant,
     pub ended: Instant,
     pub took: Duration,
     /// See [`turns::cost`].
     pub cost: Duration,
-    /// The time at which the result may change without a write.
+    /// The last time at which the clock has surely not changed the result.
+    pub exact_until: Option<Instant>,
+    /// The time at which the query runs again without a write.
     pub expires: Option<Instant>,
     /// Cancelled once a new query may give another result.
     pub outdated: CancellationToken,
@@ -72,6 +77,11 @@ pub(super) struct Run {
 impl Run {
     pub fn has_expired(&self) -> bool {
         self.expires.is_some_and(|expires| expires <= Instant::now())
+    }
+
+    /// Returns whether the clock cannot have changed the result before this time.
+    pub fn is_exact_at(&self, time: Instant) -> bool {
+        self.exact_until.is_none_or(|until| time <= until)
     }
 
     /// Returns whether a run of the cache also has the result for an older view.
@@ -143,9 +153,7 @@ impl Execution {
             LiveResult::of_failure(503, full)
         });
 
-        let valid_time = reads.valid_until_us.map(|until_us| {
-            Duration::from_micros(until_us.saturating_sub(time_us)).min(VALID_TIME_MAX)
-        });
+        let (exact_time, valid_time) = self.valid_times(&reads, time_us).unzip();
         let ended = Instant::now();
         let valid_until = valid_time.map(|time| (began + time).max(ended + VALID_TIME_MIN));
         Ok(Some(Run {
@@ -153,12 +161,30 @@ impl Execution {
             lsn: self.view.lsn(),
             result,
             reads,
+            began,
             ended,
             took: ended - began,
             cost,
+            exact_until: exact_time.map(|time| began + time),
             expires: valid_until.into_iter().chain(may_pass.then(|| ended + RETRY_TIME)).min(),
             outdated: CancellationToken::new(),
         }))
+    }
+
+    /// Returns how long the result of a run is exact, and after which time the query runs again.
+    /// Returns `None` if the result does not depend on the time.
+    fn valid_times(&self, reads: &Reads, time_us: u64) -> Option<(Duration, Duration)> {
+        // Each scan of a table fetches the context, so that says nothing about a `SELECT`.
+        let is_call = matches!(self.query.kind, QueryKind::Call(_));
+        match reads.valid_until_us {
+            None if reads.has_clock && is_call => Some((Duration::ZERO, CLOCK_INTERVAL)),
+            None | Some(u64::MAX) => None,
+            Some(until_us) => {
+                let named = Duration::from_micros(until_us.saturating_sub(time_us));
+                let time = named.min(VALID_TIME_MAX);
+                Some((time, time))
+            }
+        }
     }
 
     /// Lets the module answer a query of its service.

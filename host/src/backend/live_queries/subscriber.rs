@@ -42,6 +42,9 @@ pub(super) struct Subscriber {
     held: BTreeMap<RunKey, Arc<Run>>,
     /// The LSN of the last refresh.
     lsn: Lsn,
+    /// The time at which the client last asked for the newest results. No run serves it that the
+    /// clock may have outdated by then.
+    asked: Instant,
     _place: Box<dyn Send + Sync>,
 }
 
@@ -64,9 +67,9 @@ impl Wanted<'_> {
         if self.is_personal { self.own_key } else { self.shared_key }
     }
 
-    fn cached(&self, cache: &RunCache, lsn: Lsn) -> Option<Arc<Run>> {
+    fn cached(&self, cache: &RunCache, lsn: Lsn, asked: Instant) -> Option<Arc<Run>> {
         let runs = [self.shared_key, self.own_key].map(|key| cache.current(key));
-        runs.into_iter().flatten().find(|run| run.serves(lsn)).cloned()
+        runs.into_iter().flatten().find(|run| run.serves(lsn) && run.is_exact_at(asked)).cloned()
     }
 }
 
@@ -101,7 +104,8 @@ impl Subscriber {
     ) -> Self {
         module.counters.streams.fetch_add(1, Ordering::Relaxed);
         let alarm = module.alarm.subscribe();
-        Self { module, turns, memory, alarm, held: BTreeMap::new(), lsn: Lsn(0), _place: place }
+        let (held, asked) = (BTreeMap::new(), Instant::now());
+        Self { module, turns, memory, alarm, held, lsn: Lsn(0), asked, _place: place }
     }
 
     async fn results(
@@ -112,6 +116,9 @@ impl Subscriber {
     ) -> Result<LiveResults, Failure> {
         let oldest =
             if needs_newest { self.module.cluster.machine().lsn() } else { Lsn(self.lsn.0 + 1) };
+        if needs_newest {
+            self.asked = Instant::now();
+        }
         let keys: BTreeSet<_> = queries.iter().map(|query| RunKey::of(query, None)).collect();
         self.held.retain(|key, _| keys.contains(key));
         self.rest().await;
@@ -217,7 +224,7 @@ impl Subscriber {
         let caller = view.accounts().admit(caller)?;
         let mut wanted: Vec<_> = queries.iter().map(|query| self.wanted(query, &caller)).collect();
         for wanted in &mut wanted {
-            wanted.run = wanted.cached(&cache, view.lsn());
+            wanted.run = wanted.cached(&cache, view.lsn(), self.asked);
         }
         let missing = || wanted.iter().filter(|wanted| wanted.run.is_none());
         if seat.turn.is_none() {
@@ -235,7 +242,7 @@ impl Subscriber {
             .take_while(|round| round.view.lsn() >= oldest.min(view.lsn()))
             .find(|round| {
                 let runs = round.runs.lock();
-                missing.iter().any(|key| runs.get(key).is_some_and(is_usable))
+                missing.iter().any(|key| runs.get(key).is_some_and(|it| self.may_await(it)))
             });
         let Some(round) = begun.or_else(|| seat.turn.is_some().then(|| cache.round_of(view)))
         else {
@@ -275,7 +282,7 @@ impl Subscriber {
             let key = wanted.expected_key();
             let (pending, own_turn) = {
                 let mut runs = round.runs.lock();
-                match (runs.get(&key).filter(|pending| is_usable(pending)), &seat.turn) {
+                match (runs.get(&key).filter(|pending| self.may_await(pending)), &seat.turn) {
                     (Some(pending), _) => (Some(Arc::clone(pending)), None),
                     (None, None) => (None, None),
                     (None, Some(turn)) if turn.is_used_up() => return Ok(None),
@@ -298,6 +305,8 @@ impl Subscriber {
                 seat.turn = None;
             }
             match pending.wait().await.clone()? {
+                // Another stream has begun the run before this one asked.
+                Some(run) if !run.is_exact_at(self.asked) => {}
                 Some(run) if run.key == wanted.shared_key || run.key == wanted.own_key => {
                     return Ok(Some(run));
                 }
@@ -344,11 +353,12 @@ impl Subscriber {
         });
         running.await.map_err(|error| interrupted(&error))
     }
-}
 
-/// Returns whether a stream may wait for a run instead of beginning its own.
-fn is_usable(pending: &PendingRun) -> bool {
-    pending.get().is_none_or(|ended| matches!(ended, Ok(Some(run)) if !run.has_expired()))
+    /// Returns whether the stream may wait for a run instead of beginning its own.
+    fn may_await(&self, pending: &PendingRun) -> bool {
+        let is_usable = |run: &Run| !run.has_expired() && run.is_exact_at(self.asked);
+        pending.get().is_none_or(|ended| matches!(ended, Ok(Some(run)) if is_usable(run)))
+    }
 }
 
 impl Subscription for Subscriber {

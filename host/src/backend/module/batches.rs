@@ -17,6 +17,7 @@ use super::Services;
 use super::application::index_is_missing;
 use super::decide::Evaluated;
 use super::failures::{aborted, rejected};
+use super::keys::EXPIRED_STATUS;
 use super::resolve::{RequestKind, ResolvedRequest};
 use crate::session::{BATCH_CALLS_MAX, Call, Request, StatementContext, json_text, shortened};
 use crate::state_machine::MachineView;
@@ -175,6 +176,11 @@ impl Services {
             Failure::of(errors::OUTCOME_UNKNOWN, message)
         };
         let Body::Http(answer) = &mut reply.body else { return Err(unreadable()) };
+        // The host has refused the key, so there are no results.
+        if answer.status == EXPIRED_STATUS {
+            return Ok(());
+        }
+
         let view = self.cluster.machine().view();
         let result_of = |outcome| result_of(&view, context, request, outcome);
         let shown = match BatchResults::of_answer(answer).ok_or_else(unreadable)? {

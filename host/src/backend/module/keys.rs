@@ -1,6 +1,7 @@
 //! Checks the idempotency key of a request, and finds the answer that the state keeps for it.
 
-use quorate_wire::{Codec, Failure, Reply, errors};
+use quorate_wire::api::failure_json;
+use quorate_wire::{Codec, Failure, HttpAnswer, Reply, errors};
 
 use super::application::add_command_position;
 use super::resolve::{RequestKind, ResolvedRequest};
@@ -10,6 +11,18 @@ use crate::types::{Feature, IdempotencyKey, Lsn, Outcome};
 
 /// Maximum length of a key, in bytes.
 const KEY_BYTES_MAX: usize = 255;
+
+/// The status of the answer to a key that may be forgotten, as of each unknown outcome.
+pub(super) const EXPIRED_STATUS: u16 = 500;
+
+/// Returns the answer to a dated key that may be forgotten. A client that has never sent the key
+/// before can send its request again, with a date after the member `horizon`.
+fn expired(horizon: u64) -> Reply {
+    let message = "the cluster no longer knows whether a request with this Idempotency-Key has \
+                   run, so it has not run it now. Look for its effect before you use a new key";
+    let members = failure_json(&Failure::of(errors::OUTCOME_UNKNOWN, message)).split_off(1);
+    Reply::http(HttpAnswer::json(EXPIRED_STATUS, format!("{{\"horizon\":{horizon},{members}")))
+}
 
 fn unreadable(reason: impl ToString) -> Failure {
     Failure::of(errors::OUTCOME_UNKNOWN, reason.to_string())
@@ -89,7 +102,8 @@ impl ResolvedRequest {
         self.view.used_key(self.active.name(), user, key).map_err(unreadable)
     }
 
-    /// Returns the reply that a user has got for a key, with its LSN.
+    /// Returns the reply that a user has got for a key, with its LSN, or the reply that says that
+    /// this is no longer known.
     ///
     /// # Errors
     /// The refusal that the user has got, or 1210 if the key was for another request.
@@ -104,6 +118,9 @@ impl ResolvedRequest {
                 let message = "an Idempotency-Floor has released this Idempotency-Key, so this \
                                request changed nothing. Give each new request a higher number";
                 return Err(Failure::of(errors::KEY_REUSED, message));
+            }
+            Some(UsedKey::Expired { horizon }) => {
+                return Ok(Some((expired(horizon), self.view.lsn())));
             }
             None => return Ok(None),
         };

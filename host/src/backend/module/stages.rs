@@ -30,8 +30,8 @@ use super::turns::{OwnTurn, Progress, TurnKey, Waited};
 use super::{Ended, Services, undeclared_room};
 use crate::cluster::modules::shares::{Admitted, CommandSize};
 use crate::session::trace::TimedStage;
-use crate::session::{Answer, FollowUp, Request, StatementContext};
-use crate::state_machine::MachineView;
+use crate::session::{Answer, Consistency, FollowUp, Request, StatementContext};
+use crate::state_machine::{Active, MachineView};
 use crate::types::{
     Action, BatchCommand, CallBatch, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection,
     Room,
@@ -252,9 +252,16 @@ impl<'a> StagedRequest<'a> {
         if !self.is_deferred {
             services.barrier.wait(context).await.map_err(|why| passing(self.request, why))?;
         }
-        if services.cluster.machine().view().module(context.module.as_deref()).is_none() {
+
+        let view = services.cluster.machine().view();
+        let has_data = view.module(context.module.as_deref()).map(Active::has_application_data);
+        drop(view);
+        match has_data {
             // A frontend that has just joined may not have applied the first activation yet.
-            services.barrier.catch_up(context.deadline).await?;
+            None => services.barrier.catch_up(context.deadline).await?,
+            Some(has_data) => {
+                self.is_deferred |= has_data && context.consistency == Consistency::Auto
+            }
         }
         Ok(RequestStage::Evaluate)
     }
@@ -285,7 +292,17 @@ impl<'a> StagedRequest<'a> {
             _ => services.evaluate_with_documents(context, request, &resolved, turn).await,
         };
         if self.is_deferred && self.needs_barrier(&evaluated, key.is_some()) {
-            return Ok(RequestStage::Confirm);
+            if context.consistency != Consistency::Auto {
+                return Ok(RequestStage::Confirm);
+            }
+            // A module without an interface gets here with each read. Its state is mostly recent
+            // enough, and a second evaluation would repeat its work and its traces.
+            let waited = Box::pin(services.barrier.catch_up_unless_cut_off(context.deadline));
+            let needed = waited.await.map_err(|why| passing(request, why))?;
+            self.is_deferred = false;
+            if resolved.view.lsn() < needed {
+                return Ok(RequestStage::Evaluate);
+            }
         }
 
         // Documents lie outside of the view, so the evaluation may have seen the effect of a first
@@ -301,6 +318,13 @@ impl<'a> StagedRequest<'a> {
             Ok(evaluated) => evaluated,
             Err(failure) => return self.go_alone_or_fail(passing(request, failure)),
         };
+        let has_data = resolved.active.has_application_data();
+        if evaluated.has_command() || evaluated.wanted_turn().is_some() {
+            context.demands.check_write(has_data)?;
+        } else if has_data && evaluated.result.is_ok() {
+            context.demands.check_read()?;
+        }
+
         if let Some(key) = evaluated.wanted_turn() {
             drop((evaluated, self.turn.take()));
             return Ok(RequestStage::Queue { key });
@@ -313,9 +337,10 @@ impl<'a> StagedRequest<'a> {
         match evaluated {
             // An old state may lack the first answer.
             _ if has_key => !evaluated.as_ref().is_ok_and(Evaluated::is_stateless_command),
-            Ok(evaluated) => !evaluated.may_precede_barrier(),
+            Ok(evaluated) if evaluated.result.is_ok() => !evaluated.may_precede_barrier(),
+            Ok(evaluated) if evaluated.wanted_turn().is_some() => false,
             // After the deadline, no time is left to confirm the failure.
-            Err(_) => Instant::now() < self.context.deadline,
+            _ => Instant::now() < self.context.deadline,
         }
     }
 
@@ -349,7 +374,14 @@ impl<'a> StagedRequest<'a> {
     }
 
     async fn confirm(&mut self) -> NextStage {
-        self.services.barrier.wait(self.context).await.map_err(|why| passing(self.request, why))?;
+        let Self { services, context, .. } = *self;
+        let waited = match context.consistency {
+            Consistency::Auto => {
+                services.barrier.catch_up_unless_cut_off(context.deadline).await.map(drop)
+            }
+            _ => services.barrier.wait(context).await,
+        };
+        waited.map_err(|why| passing(self.request, why))?;
         self.is_deferred = false;
         Ok(RequestStage::Evaluate)
     }

@@ -78,3 +78,39 @@ fn null_and_a_missing_member_are_two_values_of_a_nested_option() {
     assert_eq!(post(&mut tasks, "patch", "{}"), r#""None""#);
     assert_eq!(post(&mut tasks, "patch", r#"{"note":null}"#), r#""Some(None)""#);
 }
+
+#[service]
+mod timers {
+    use quorate_guest::*;
+
+    const EXPIRIES: JobQueue<u8, u8> = JobQueue::new("expiries");
+    const PINGS: JobQueue<u8, u8> = JobQueue::new("pings").ignoring_leaps();
+
+    #[command]
+    fn plan(context: &Context, store: &mut dyn WriteStore) {
+        EXPIRIES.put(store, &1, context.time_us + 1, &0);
+        PINGS.put(store, &1, context.time_us + 1, &0);
+    }
+
+    #[job(EXPIRIES)]
+    fn expire(_: &Context, _: &mut dyn WriteStore, _: u8, _: u8) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    #[job(PINGS)]
+    fn ping(_: &Context, _: &mut dyn WriteStore, _: u8, _: u8) -> Result<(), Failure> {
+        Ok(())
+    }
+}
+
+#[test]
+fn after_a_leap_only_the_jobs_of_a_queue_that_ignores_it_run() {
+    let mut timers = Harness::<timers::Module>::new();
+    timers.text("CALL plan()").unwrap();
+    timers.store.pause_deletion(Some(timers.time_us));
+    timers.time_us *= 2;
+    assert_eq!(timers.run_jobs(), Ok(1));
+
+    timers.store.pause_deletion(None);
+    assert_eq!(timers.run_jobs(), Ok(1));
+}

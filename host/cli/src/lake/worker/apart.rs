@@ -70,7 +70,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let engines = engines::File::open(engines_file).map_err(Exit::usage)?;
     let stores = Stores::of_process(keys_file);
     let warnings = stores.check_keys().map_err(|reason| Exit::usage(anyhow!(reason)))?;
-    let connector = endpoints.login.connector().await?;
+    let connector = endpoints.connector().await?;
     // A wrong address or login ends the command. Later failures do not.
     let (client, address) = endpoints.reach(&connector).await?;
     let first = (Link::open(client).await?, address);

@@ -26,7 +26,7 @@ pub(super) async fn fetch(endpoints: &Endpoints, name: &str) -> Result<Service, 
         return Err(Exit::usage(error));
     }
 
-    let connector = endpoints.login.connector().await?;
+    let connector = endpoints.connector().await?;
     let (mut client, address) = endpoints.reach(&connector).await?;
     // Only operators may ask for `rest_port` here, but the console tells it to anybody.
     let http_port = port(&mut client, "http_port", TIMEOUT).await?;

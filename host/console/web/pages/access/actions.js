@@ -23,7 +23,7 @@ const BUNDLES = ["READER", "WRITER"];
 const BUNDLES_HINT =
   "A reader reads all tables and views, also later ones. A writer also creates, changes and drops them.";
 const ON_VIEWS = ["SELECT", "ALTER", "DROP", "ALL"];
-const ON_SYSTEM = ["OPERATE", "PLUGIN", "FILE", "SECURITY", "REPOSITORY", "USE MODULE"];
+const ON_SYSTEM = ["OPERATE", "PLUGIN", "FILE", "SECURITY", "REPOSITORY", "BACKUP", "USE MODULE"];
 
 /**
  * The kinds of objects: their words in GRANT, the number of parts of their names, their privileges.
@@ -50,7 +50,7 @@ const CATALOG_OBJECTS = {
   ],
   "A catalog": ["CATALOG", 1, ["USAGE", "CREATE DATABASE", "ALTER", "DROP", "ALL"]],
   ...HOST_OBJECTS,
-  "The cluster": ["SYSTEM", 0, [...ON_SYSTEM, "CREATE EXTERNAL CATALOG"]],
+  "The cluster": ["SYSTEM", 0, [...ON_SYSTEM, "CREATE EXTERNAL CATALOG", "MAINTAIN"]],
 };
 
 /**

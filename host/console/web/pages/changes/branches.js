@@ -57,8 +57,8 @@ function create(catalog) {
       {
         key: "expiry",
         label: "Expire after",
-        value: "7d",
-        hint: "The time without a write after which the branch is dropped, or never.",
+        value: "never",
+        hint: "A time without a write, such as 7d, after which the branch goes with its changes.",
       },
     ],
     statement: ({ branch, moment, expiry }) =>

@@ -25,7 +25,7 @@ pub const REGISTRY_SOURCE: &str = "the registry";
 
 /// Returns whether the frontend has run before, and none of these keys has changed since. In doubt
 /// a key has not changed: a needless restart costs less than a frontend that stays down.
-pub(super) fn has_run_with(settings: &Settings, keys: &[&str]) -> bool {
+pub fn has_run_with(settings: &Settings, keys: &[&str]) -> bool {
     let meta_dir = Path::new(text(settings, "meta_dir"));
     if !has_data(meta_dir) {
         return false;
@@ -56,6 +56,12 @@ impl Config {
     /// Returns whether this frontend has run before, with the same values of these keys.
     pub fn has_run_with(&self, keys: &[&str]) -> bool {
         has_run_with(&self.settings, keys)
+    }
+
+    /// Returns whether the program that has last run on the data directory has known a key.
+    pub fn has_run_knowing(&self, key: &str) -> bool {
+        let record = fs::read_to_string(self.meta_dir.join(FILE)).unwrap_or_default();
+        record.lines().any(|line| line.split_once('=').is_some_and(|(name, _)| name == key))
     }
 
     /// Records that this frontend runs with these settings. Blocks.

@@ -15,6 +15,9 @@ pub struct LogSettings {
     pub program_files: u16,
     /// The number of renamed files of `fe.audit.log` that are kept. Default 8.
     pub audit_files: u16,
+    /// True if the audit log and the process list show the arguments of calls, and the values in
+    /// other statements. Default: false.
+    pub shows_arguments: bool,
 }
 
 impl LogSettings {
@@ -27,6 +30,7 @@ impl LogSettings {
             file_bytes: u64::from(size.get()) << 20,
             program_files: files("sys_log_roll_num")?,
             audit_files: files("audit_log_roll_num")?,
+            shows_arguments: get("log_arguments").parsed("true or false")?,
         })
     }
 }

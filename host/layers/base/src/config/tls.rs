@@ -1,6 +1,11 @@
 //! The ports of a frontend, and the mode of TLS at each of them.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+use super::{ConfigError, Settings, Value};
+
+/// The folder in the data directory with the secrets that a founding generates.
+pub const SECRETS_FOLDER: &str = "secrets";
 
 /// A port of a frontend.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,7 +43,8 @@ impl Port {
 pub enum TlsMode {
     /// Only connections without TLS.
     Off,
-    /// Connections with TLS and without it. A frontend that calls another one tries TLS first.
+    /// Connections with TLS and without it: see `Tls::admits_plain`. A frontend that calls another
+    /// one tries TLS first.
     Prefer,
     /// Only connections with TLS.
     Require,
@@ -47,17 +53,36 @@ pub enum TlsMode {
 /// The settings of TLS. The files in the folder decide for which ports TLS is possible.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TlsSettings {
-    /// The folder with certificates and keys. Without it, no port has TLS.
+    /// The folder with the operator's certificates and keys.
     pub dir: Option<PathBuf>,
+    /// The folder with the secrets that the cluster has generated. It may be absent.
+    pub secrets_dir: PathBuf,
+    /// The value of the key `insecure`.
+    pub is_insecure: bool,
     /// The mode of each port, if the operator has chosen one.
     chosen: [Option<TlsMode>; Port::ALL.len()],
 }
 
 impl TlsSettings {
+    /// Reads the keys `tls_dir`, `tls`, `meta_dir` and `insecure`.
+    ///
+    /// # Errors
+    /// If a value does not fit its key.
+    pub fn read(settings: &Settings) -> Result<Self, ConfigError> {
+        let get = |key| Value::of(settings, key);
+        let wrong = || get("tls").wrong("off, prefer or require; for one port http_port=prefer");
+        let parsed = Self::parse(get("tls_dir").text(), get("tls").text()).ok_or_else(wrong)?;
+        Ok(Self {
+            secrets_dir: Path::new(get("meta_dir").text()).join(SECRETS_FOLDER),
+            is_insecure: get("insecure").parsed("true or false")?,
+            ..parsed
+        })
+    }
+
     /// Creates settings from the values of the keys `tls_dir` and `tls`. `modes` is a list
     /// separated by `;`. A part is a mode for all ports, or the key of a port with its mode, such
     /// as `http_port=off`. Returns `None` if a part is neither.
-    pub fn parse(dir: &str, modes: &str) -> Option<Self> {
+    fn parse(dir: &str, modes: &str) -> Option<Self> {
         let dir = Some(dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
         let (mut all, mut single) = (None, [None; Port::ALL.len()]);
         for part in modes.split(';').map(str::trim).filter(|part| !part.is_empty()) {
@@ -69,7 +94,7 @@ impl TlsSettings {
                 }
             }
         }
-        Some(Self { dir, chosen: single.map(|single| single.or(all)) })
+        Some(Self { dir, chosen: single.map(|single| single.or(all)), ..Self::default() })
     }
 
     /// Returns the mode that the operator has chosen for a port.
@@ -78,9 +103,11 @@ impl TlsSettings {
     }
 
     /// Returns the mode of a port for which TLS is possible. By default, other frontends must use
-    /// TLS, and clients can choose.
+    /// TLS. With `insecure` and without `tls_dir` they need not, so that the frontends of a running
+    /// cluster can get their CA one after the other.
     pub fn mode(&self, port: Port) -> TlsMode {
-        let default = if port == Port::EditLog { TlsMode::Require } else { TlsMode::Prefer };
+        let is_required = port == Port::EditLog && (self.dir.is_some() || !self.is_insecure);
+        let default = if is_required { TlsMode::Require } else { TlsMode::Prefer };
         self.chosen(port).unwrap_or(default)
     }
 }

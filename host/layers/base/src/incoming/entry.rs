@@ -38,8 +38,9 @@ pub(super) async fn secured(
         Err(error) => return Some(Err(error)),
     };
     // MySQL clients wait for a greeting before they send anything.
-    if port == Port::Query || !tls.answers_handshakes(port) {
-        return Some(Ok(connection(plain(admitted))));
+    let admits_plain = tls.admits_plain(port, admitted.peer.ip());
+    if port == Port::Query || (admits_plain && !tls.answers_handshakes(port)) {
+        return Some(Ok(connection(plain(admitted), admits_plain)));
     }
     let is_stranger = admitted.place.is_stranger();
     let limits = Arc::clone(&admitted.place.limits);
@@ -50,11 +51,12 @@ pub(super) async fn secured(
     };
     // An error means that the runtime shuts down.
     let parts = AbortOnDropHandle::new(entering).await.ok().flatten();
-    parts.map(|parts| Ok(connection(parts)))
+    parts.map(|parts| Ok(connection(parts, admits_plain)))
 }
 
-fn connection((stream, certificate, place): Parts) -> Connection {
-    Connection::new(stream, certificate, place)
+fn connection((stream, certificate, place): Parts, admits_plain: bool) -> Connection {
+    let is_exposed = !stream.is_encrypted() && !admits_plain;
+    Connection { is_exposed, ..Connection::new(stream, certificate, place) }
 }
 
 fn plain(admitted: Admitted) -> Parts {
@@ -93,7 +95,9 @@ async fn handshake(admitted: Admitted, tls: &Tls, port: Port) -> io::Result<Opti
         }
         return Ok(Some((stream, certificate, (peer, place, origin_of))));
     }
-    if tls.mode(port) == TlsMode::Require {
+    // Load balancers send their probes without TLS. The server answers nothing else.
+    let may_probe = port == Port::Http && tls.mode(port) != TlsMode::Require;
+    if !may_probe && !tls.admits_plain(port, admitted.peer.ip()) {
         refuse(admitted.stream, admitted.peer).await;
         return Ok(None);
     }

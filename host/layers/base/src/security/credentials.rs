@@ -34,6 +34,11 @@ use crate::config::{Port, TlsMode, TlsSettings};
 /// it has accepted the certificate of the caller. Without it, the caller would learn of a refusal
 /// only from its first request.
 pub(super) const PEER_PROTOCOL: &[u8] = b"quorate/1";
+/// The protocol that a caller without a certificate names beside the usual one, to ask for the key
+/// pair of the join secret.
+pub(super) const JOIN_PROTOCOL: &[u8] = b"quorate-join/1";
+/// The server name of such a call. No host can have it (RFC 2606).
+const JOIN_NAME: &str = "join.invalid";
 const HTTP_2: &[u8] = b"h2";
 const HTTP_1: &[u8] = b"http/1.1";
 /// Longest duration of a TLS handshake with another frontend: two trips through full queues.
@@ -46,6 +51,8 @@ pub(super) struct Credentials {
     /// For each port, the configuration for accepting connections. `None` if the files for it are
     /// missing.
     pub servers: [Option<Arc<ServerConfig>>; Port::ALL.len()],
+    /// The configuration for frontends that have no certificate yet, if they can join here.
+    pub for_joins: Option<Arc<ServerConfig>>,
     /// The ways in which this frontend can prove its identity to others. They are tried in order.
     pub callers: Vec<Caller>,
     /// The secrets that callers may know.
@@ -92,7 +99,10 @@ impl Credentials {
         });
         let required = |port: &Port| settings.chosen(*port) == Some(TlsMode::Require);
         let mut missing = Port::ALL.into_iter().filter(|port| servers[*port as usize].is_none());
-        if let Some(port) = missing.find(required) {
+        // Without `insecure`, a founding or a join may still bring the missing CA.
+        if settings.is_insecure
+            && let Some(port) = missing.find(required)
+        {
             let needed = match port {
                 Port::EditLog => format!("{CA}, {} and {}, or {SECRET}", NODE.0, NODE.1),
                 _ => format!("{} and {}", NODE.0, NODE.1),
@@ -117,8 +127,18 @@ impl Credentials {
         let own = [node, shown].into_iter().flatten();
         let expires = own.filter_map(|own| own.cert.iter().filter_map(expiry).min()).min();
         let (digest, faults) = (files.digest(), Vec::new());
-        let mut made =
-            Self { digest, servers, callers, secrets, expires, node_chain, presented, faults };
+        let for_joins = if settings.is_insecure { None } else { maker.for_joins()? };
+        let mut made = Self {
+            digest,
+            servers,
+            for_joins,
+            callers,
+            secrets,
+            expires,
+            node_chain,
+            presented,
+            faults,
+        };
         made.faults = faults::find(&made, files, settings, hosts);
         Ok(made)
     }
@@ -207,6 +227,16 @@ impl Maker<'_> {
         Ok(Some(not_resumed(builder.with_cert_resolver(Arc::new(resolver)))))
     }
 
+    /// Makes the configuration for frontends that join. They prove nothing in the handshake.
+    fn for_joins(&self) -> Result<Option<Arc<ServerConfig>>, String> {
+        let Some(secret) = self.files.join_secret()? else { return Ok(None) };
+        let resolver = Identities { node: Some(secret.key()?.certified), secrets: Arc::default() };
+        let builder = ServerConfig::builder_with_provider(Arc::clone(&self.provider));
+        let builder = builder.with_protocol_versions(&[&TLS13]).map_err(unsupported)?;
+        let config = builder.with_no_client_auth().with_cert_resolver(Arc::new(resolver));
+        Ok(Some(Arc::new(speaking(not_resumed(config), Port::EditLog))))
+    }
+
     /// Returns the ways to prove the identity of this frontend: its certificate, then each secret.
     fn callers(&self, node: Option<&Arc<CertifiedKey>>) -> Result<Vec<Caller>, String> {
         let mut callers = Vec::new();
@@ -220,9 +250,8 @@ impl Maker<'_> {
             callers.push(Caller::new(config, None));
         }
         for key in &self.secrets.0 {
-            let (secrets, provider) = (Arc::clone(&self.secrets), &self.provider);
-            let algorithms = provider.signature_verification_algorithms;
-            let verifier = Arc::new(SecretVerifier { secrets, algorithms });
+            let algorithms = self.provider.signature_verification_algorithms;
+            let verifier = Arc::new(SecretVerifier { id: key.id.clone(), algorithms });
             let config = builder()?.dangerous().with_custom_certificate_verifier(verifier);
             let own = Arc::new(Own(Arc::clone(&key.certified)));
             let config = config.with_client_cert_resolver(own);
@@ -257,6 +286,19 @@ impl Caller {
         config.alpn_protocols = vec![PEER_PROTOCOL.to_vec()];
         config.resumption = Resumption::disabled();
         Self { connector: Arc::new(config).into(), name }
+    }
+
+    /// Creates the caller of a frontend that joins without a certificate. It accepts only helpers
+    /// whose key pair has this id.
+    pub fn joining(helper_id: &str) -> Self {
+        let provider = Arc::new(aws_lc_rs::default_provider());
+        let algorithms = provider.signature_verification_algorithms;
+        let verifier = Arc::new(SecretVerifier { id: helper_id.to_owned(), algorithms });
+        let builder = ClientConfig::builder_with_provider(provider);
+        let builder = builder.with_protocol_versions(&[&TLS13]).expect("the provider has TLS 1.3");
+        let config = builder.dangerous().with_custom_certificate_verifier(verifier);
+        let name = ServerName::try_from(JOIN_NAME).expect("the name is valid");
+        Self::new(config.with_no_client_auth(), Some(name)).naming(JOIN_PROTOCOL)
     }
 
     /// Returns whether the proof is the certificate of this frontend, and not a secret.

@@ -1,4 +1,4 @@
-//! Reads the files in `tls_dir`.
+//! Reads the files in `tls_dir`, and adds the certificate that a frontend issues for itself.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -12,10 +12,15 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
-use crate::config::encoding;
+use super::cluster_secrets::{ClusterSecrets, authority_dir};
+use super::join::JoinSecret;
+use crate::config::{TlsSettings, encoding};
+use crate::types::Address;
 
 /// The CAs whose certificates other frontends may have.
 pub const CA: &str = "ca.crt";
+/// The key of the first of these CAs. With it, a frontend issues its own certificate.
+pub const CA_KEY: &str = "ca.key";
 /// The CAs whose certificates clients may have, if they are others than those of frontends.
 pub const CLIENT_CA: &str = "client-ca.crt";
 /// The certificate of this frontend and its key.
@@ -32,21 +37,75 @@ const PRIVATE: [&str; 3] = [NODE.1, SERVER.1, SECRET];
 /// Maximum size of a file, in bytes. The CAs of an operating system have about 200 KiB.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Minimum length of a secret in characters. 32 random hexadecimal digits cannot be guessed.
-const SECRET_CHARS_MIN: usize = 32;
+pub(super) const SECRET_CHARS_MIN: usize = 32;
 /// Maximum number of secrets. Two are needed to replace one by another.
 const SECRETS_MAX: usize = 8;
+/// The validity of a certificate that a frontend issues for itself. It issues one each day.
+const ISSUED_DAYS: u32 = 90;
 
 /// A certificate with the certificates of its issuers, and its private key.
 pub(super) type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
 /// The contents of the files that exist.
+#[derive(Default)]
 pub(super) struct Files {
     dir: PathBuf,
     contents: BTreeMap<&'static str, Vec<u8>>,
+    /// Set if this frontend has issued its certificate, which is then in no file.
+    issuance: Option<Issuance>,
+}
+
+/// The source of a certificate that a frontend has issued for itself.
+struct Issuance {
+    /// The folder of the CA.
+    dir: PathBuf,
+    /// The day of issue, in days since 1970.
+    day: i64,
+    secrets: ClusterSecrets,
 }
 
 impl Files {
-    /// Reads all files.
+    /// Reads the files in `tls_dir`. If this frontend has the key of a CA instead of a certificate,
+    /// issues one for `hosts`. Returns `None` if there are no files.
+    ///
+    /// # Errors
+    /// The first file that cannot be used.
+    pub fn load(
+        settings: &TlsSettings,
+        hosts: &[String],
+        day: i64,
+    ) -> Result<Option<Self>, String> {
+        let found = settings.dir.as_deref().map(Self::read).transpose()?;
+        let Some(dir) = authority_dir(settings) else { return Ok(found) };
+        let secrets = ClusterSecrets::read(settings)?;
+        let missing = || format!("{} is missing", dir.join(CA).display());
+        let authority = secrets.authority().ok_or_else(missing)?;
+
+        // `http_hosts` may have a final dot, or a text that is no name at all.
+        let hosts = hosts.iter().map(|host| host.trim_end_matches('.').to_owned());
+        let hosts: Vec<_> = hosts.filter(|host| Address::is_host(host)).collect();
+        let node = authority.issue_for_frontend(&hosts, ISSUED_DAYS);
+        let node = node.map_err(|error| format!("{}: {error}", dir.display()))?;
+
+        let mut files = found.unwrap_or_default();
+        files.contents.extend([
+            (CA, authority.certificate.into_bytes()),
+            (NODE.0, node.certificate.into_bytes()),
+            (NODE.1, node.key.into_bytes()),
+        ]);
+        files.issuance = Some(Issuance { dir: dir.to_owned(), day, secrets });
+        Ok(Some(files))
+    }
+
+    /// Returns the join secret, if this frontend can give a new one the key of the CA.
+    ///
+    /// # Errors
+    /// If the secret could be guessed.
+    pub fn join_secret(&self) -> Result<Option<JoinSecret>, String> {
+        self.issuance.as_ref().map_or(Ok(None), |issuance| issuance.secrets.join_secret())
+    }
+
+    /// Reads all files of a folder.
     ///
     /// # Errors
     /// The first file that exists and cannot be read, or a folder without any of the files.
@@ -64,16 +123,28 @@ impl Files {
         if contents.is_empty() {
             return Err(format!("{} has none of the files {}", dir.display(), NAMES.join(", ")));
         }
-        Ok(Self { dir: dir.to_owned(), contents })
+        Ok(Self { dir: dir.to_owned(), contents, issuance: None })
     }
 
-    /// Returns a digest of all files, by which a change is recognised.
+    /// Returns a digest of all files, by which a change is recognised. An issued certificate counts
+    /// by its day, so it is renewed like a changed file, also after the clock was set back.
     pub fn digest(&self) -> [u8; 32] {
         let mut hash = Sha256::new();
-        for (name, content) in &self.contents {
+        let mut add = |name: &str, content: &[u8]| {
             hash.update(name);
             hash.update((content.len() as u64).to_le_bytes());
             hash.update(content);
+        };
+        for (name, content) in &self.contents {
+            if self.issuance.is_none() || ![NODE.0, NODE.1].contains(name) {
+                add(name, content);
+            }
+        }
+        if let Some(Issuance { day, secrets, .. }) = &self.issuance {
+            add("day", &day.to_le_bytes());
+            for (name, content) in &secrets.0 {
+                add(name, content.as_bytes());
+            }
         }
         hash.finalize().into()
     }
@@ -171,7 +242,13 @@ impl Files {
 
     /// Returns the path of a file, for messages.
     pub fn path(&self, name: &str) -> String {
-        self.dir.join(name).display().to_string()
+        match &self.issuance {
+            Some(Issuance { dir, .. }) if name == CA => dir.join(CA).display().to_string(),
+            Some(Issuance { dir, .. }) if [NODE.0, NODE.1].contains(&name) => {
+                format!("the certificate from {}", dir.join(CA_KEY).display())
+            }
+            _ => self.dir.join(name).display().to_string(),
+        }
     }
 }
 

@@ -32,11 +32,13 @@ const KEY_HEAD: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70
 /// The end of the server name by which a caller asks for the certificate of a secret. No host can
 /// have such a name (RFC 2606).
 const NAME_END: &str = ".secret.invalid";
+/// Number of hexadecimal digits of the id of a key pair.
+pub(super) const ID_DIGITS: usize = 32;
 
 /// The key pair that belongs to a secret.
 pub(super) struct SecretKey {
-    /// The server name by which a caller asks for this key pair.
-    name: String,
+    /// The beginning of the hash of the public key.
+    pub id: String,
     public_key: SubjectPublicKeyInfoDer<'static>,
     /// The key pair with a certificate that it signed itself, which TLS needs.
     pub certified: Arc<CertifiedKey>,
@@ -64,14 +66,13 @@ impl SecretKey {
         let certified =
             CertifiedKey::from_der(vec![certificate], PrivateKeyDer::Pkcs8(key), provider);
         let certified = Arc::new(certified.map_err(|error| error.to_string())?);
-        let id: [u8; 32] = Sha256::digest(&public_key).into();
-        let id = hex::encode(&id[..16]);
-        Ok(Self { name: format!("{id}{NAME_END}"), public_key, certified })
+        Ok(Self { id: id_of(&public_key), public_key, certified })
     }
 
     /// Returns the server name by which a caller asks for this key pair.
     pub fn server_name(&self) -> ServerName<'static> {
-        ServerName::try_from(self.name.clone()).expect("hexadecimal digits are a valid name")
+        let name = format!("{}{NAME_END}", self.id);
+        ServerName::try_from(name).expect("hexadecimal digits are a valid name")
     }
 
     /// Returns whether a certificate has this public key.
@@ -99,7 +100,7 @@ impl Secrets {
     /// Returns the key pair with this server name. Returns `None` if the caller knows another
     /// secret.
     pub fn find(&self, name: &str) -> Option<Arc<CertifiedKey>> {
-        let found = self.0.iter().find(|key| key.name == name);
+        let found = self.0.iter().find(|key| name.strip_suffix(NAME_END) == Some(key.id.as_str()));
         found.map(|key| Arc::clone(&key.certified))
     }
 }
@@ -115,10 +116,16 @@ fn public_key(certificate: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDe
     Ok(ParsedCertificate::try_from(certificate)?.subject_public_key_info())
 }
 
-/// Accepts only frontends that know the same secret.
+fn id_of(public_key: &SubjectPublicKeyInfoDer<'_>) -> String {
+    let hash: [u8; 32] = Sha256::digest(public_key).into();
+    hex::encode(&hash[..ID_DIGITS / 2])
+}
+
+/// Accepts only frontends that know a certain secret.
 #[derive(Debug)]
 pub(super) struct SecretVerifier {
-    pub secrets: Arc<Secrets>,
+    /// The id of the secret's key pair.
+    pub id: String,
     pub algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -131,7 +138,7 @@ impl ServerCertVerifier for SecretVerifier {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if self.secrets.accept(end_entity) {
+        if id_of(&public_key(end_entity)?) == self.id {
             return Ok(ServerCertVerified::assertion());
         }
         Err(CertificateError::UnknownIssuer.into())

@@ -12,11 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use rustls::server::Acceptor;
+use rustls::ServerConfig;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::StartHandshake;
 
 use super::Tls;
@@ -27,7 +26,7 @@ use crate::types::Address;
 
 /// The protocol that a caller names beside the usual one, to ask for the pending files. A frontend
 /// that has none, or does not know the name, answers as usual.
-const TRIAL_PROTOCOL: &[u8] = b"quorate-trial/1";
+pub(super) const TRIAL_PROTOCOL: &[u8] = b"quorate-trial/1";
 /// Time limit for a connection, without its handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of frontends that are asked at the same time.
@@ -137,25 +136,15 @@ impl Tls {
     }
 }
 
-/// Reads the first message of a caller while there are pending files. Returns the handshake, to be
-/// continued with the files in use, unless the caller asks for a trial.
+/// Answers the handshake of a caller that asks for a trial, with the pending files.
 ///
 /// # Errors
-/// If the caller does not use TLS, and after each trial.
+/// If the handshake fails.
 pub(super) async fn answer(
-    pending: &Credentials,
-    stream: TcpStream,
-) -> io::Result<StartHandshake<TcpStream>> {
-    let begun = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
-    let is_trial = {
-        let hello = begun.client_hello();
-        hello.alpn().into_iter().flatten().any(|protocol| protocol == TRIAL_PROTOCOL)
-    };
-    if is_trial && let Some(config) = &pending.servers[Port::EditLog as usize] {
-        let mut stream = begun.into_stream(Arc::clone(config)).await?;
-        stream.write_all(&[0]).await?;
-        stream.flush().await?;
-        return Err(io::Error::other("the caller has only tried the changed files"));
-    }
-    Ok(begun)
+    pending: Arc<ServerConfig>,
+    begun: StartHandshake<TcpStream>,
+) -> io::Result<()> {
+    let mut stream = begun.into_stream(pending).await?;
+    stream.write_all(&[0]).await?;
+    stream.flush().await
 }

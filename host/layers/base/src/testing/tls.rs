@@ -23,8 +23,10 @@ pub fn without_tls() -> Arc<Tls> {
     tls(&[]).unwrap()
 }
 
+/// Returns the TLS of a frontend that permits clear text, unless `pairs` says otherwise.
 pub fn tls(pairs: &[(&str, &str)]) -> Result<Arc<Tls>, ConfigError> {
-    Tls::new(&Config::from_settings(&settings(pairs)).unwrap())
+    let pairs = [&[("insecure", "true")], pairs].concat();
+    Tls::new(&Config::from_settings(&settings(&pairs)).unwrap())
 }
 
 /// A CA and the `tls_dir` of a frontend.

@@ -51,6 +51,21 @@ impl Verifier {
     pub fn is_empty(&self) -> bool {
         self.native.is_empty() && self.sha2.is_empty()
     }
+
+    /// Returns the verifier without its fast hash, unless that is its only one.
+    #[must_use]
+    pub fn without_spare_hash(self) -> Self {
+        if self.sha2.is_empty() { self } else { Self { native: Bytes::new(), ..self } }
+    }
+
+    /// Returns whether two verifiers have a hash in common, or are both empty. So the loss of a
+    /// spare hash is no change of the password.
+    pub fn has_password_of(&self, other: &Self) -> bool {
+        let is_shared = |own: &Bytes, others: &Bytes| !own.is_empty() && own == others;
+        is_shared(&self.sha2, &other.sha2)
+            || is_shared(&self.native, &other.native)
+            || self.is_empty() && other.is_empty()
+    }
 }
 
 impl fmt::Debug for Verifier {

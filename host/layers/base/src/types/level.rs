@@ -108,10 +108,22 @@ pub enum Feature {
     KeyFloors,
     /// Many calls of a service in one command.
     Batches,
+    /// No empty password logs in, and a password with a slow hash has no fast one beside it.
+    StrictPasswords,
+    /// An external group counts only for the identity provider that it was mapped for.
+    GroupsOfProviders,
+    /// The privileges `BACKUP` and `MAINTAIN`, and no way from `IMPERSONATE` to an administrator.
+    NarrowPrivileges,
     /// A command may be tried again if earlier ones have used up the fuel or room of its entry.
     FullEntryRefusal,
     /// A call that ends in a trap of the processor pays all the fuel that it was granted.
     PaidTraps,
+    /// The state keeps the latest date of the idempotency keys that it has forgotten.
+    KeyHorizons,
+    /// A version that widens access, or whose effect on stored rows is unknown, needs the token.
+    CautiousSwaps,
+    /// During a pause, a job waits if only the leap has made it due.
+    JobsWaitAfterLeap,
 }
 
 impl Feature {
@@ -138,7 +150,13 @@ impl Feature {
             | Self::KeyFloors
             | Self::Batches
             | Self::FullEntryRefusal => Level::NINTH,
-            Self::PaidTraps => Level::TENTH,
+            Self::PaidTraps
+            | Self::StrictPasswords
+            | Self::GroupsOfProviders
+            | Self::NarrowPrivileges
+            | Self::KeyHorizons
+            | Self::CautiousSwaps
+            | Self::JobsWaitAfterLeap => Level::TENTH,
         }
     }
 }

@@ -99,7 +99,10 @@ pub struct Reads {
     pub has_caller: bool,
     /// True if the query has asked about users, roles or privileges, which are no keys.
     pub has_accounts: bool,
+    /// True if the query has fetched its context, which has the time.
+    pub has_clock: bool,
     /// The time at which the result may change without a write, in microseconds since 1970.
+    /// `u64::MAX` says that the result does not depend on the time.
     pub valid_until_us: Option<u64>,
 }
 
@@ -125,6 +128,11 @@ impl ReadRecorder {
     /// Records that the query has asked about users, roles or privileges.
     pub fn note_accounts(&self) {
         self.0.lock().1.has_accounts = !is_unrecorded("accounts");
+    }
+
+    /// Records that the query could read the clock.
+    pub fn note_clock(&self) {
+        self.0.lock().1.has_clock = true;
     }
 
     /// The earliest of several times counts.

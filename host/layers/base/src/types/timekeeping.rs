@@ -99,6 +99,29 @@ pub struct Pause {
 }
 codec!(struct Pause { since, is_leap, age_us, left_us });
 
+// These rules change outcomes, so they belong to level 10.
+impl Pause {
+    /// The distance into the past from which a due time does not stand for "now".
+    const OVERDUE_US: u64 = MINUTE_US;
+
+    /// Returns whether a job that was planned at `since` can be due only because of the leap.
+    pub fn has_made_due(&self, since: Lsn, due_us: u64) -> bool {
+        since < self.since && due_us > self.age_us
+    }
+
+    /// Returns whether a due time that is chosen at `now_us`, during this pause, counts from the
+    /// time before the leap.
+    pub fn is_by_earlier_time(&self, due_us: u64, now_us: u64) -> bool {
+        // The pause is logged a moment before the first entry with the new time.
+        if now_us <= self.age_us.saturating_add(STEP_US_MAX) {
+            return due_us > now_us;
+        }
+
+        // The leap has passed over it, so it comes from a row, as a deadline does.
+        self.age_us < due_us && due_us.saturating_add(Self::OVERDUE_US) < now_us
+    }
+}
+
 /// A step of the state's time backwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reset {
@@ -157,6 +180,16 @@ impl Shift {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_due_time_counts_from_before_the_leap_unless_it_means_now_or_later() {
+        let pause = Pause { since: Lsn(20), is_leap: true, age_us: 100 * HOUR_US, left_us: 1 };
+        let at = |now: u64, due: [u64; 4]| {
+            due.map(|hour| pause.is_by_earlier_time(hour * HOUR_US, now * HOUR_US))
+        };
+        assert_eq!(at(9000, [0, 820, 9000, 9001]), [false, true, false, false]);
+        assert_eq!(at(100, [0, 100, 101, 820]), [false, false, true, true]);
+    }
 
     #[test]
     fn a_reset_shifts_only_what_the_wrong_time_has_planned_and_is_careful_in_doubt() {

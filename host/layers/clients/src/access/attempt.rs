@@ -41,8 +41,8 @@ enum Evidence<'a> {
 /// The account that a login is for.
 #[derive(Clone, PartialEq, Eq)]
 struct Candidate {
-    /// The number of the user. `None` if there is no such user. `verifier` is then one that no
-    /// password fits.
+    /// The number of the user. `None` if there is no such user, or if it has no password.
+    /// `verifier` is then one that no password fits.
     user: Option<u64>,
     verifier: Verifier,
 }
@@ -231,25 +231,32 @@ impl Logins {
 impl Candidate {
     fn find(accounts: &Accounts, name: &str, address: IpAddr) -> Self {
         let user = accounts.match_user(name, address);
-        let account = user.and_then(|user| accounts.users().get(&user));
-        let verifier = match account {
-            Some(account) => account.verifier.clone(),
-            None => decoy(accounts, name),
-        };
-        Self { user, verifier }
+        match user.and_then(|id| Some((id, &accounts.users().get(&id)?.verifier))) {
+            Some((id, verifier)) if !accounts.refuses_passwords(id) => {
+                Self { user, verifier: verifier.clone() }
+            }
+            Some((_, verifier)) => Self { user: None, verifier: decoy(Some(verifier)) },
+            None => Self { user: None, verifier: decoy(model(accounts, name)) },
+        }
     }
 }
 
-/// Returns a verifier for a user who does not exist. It has the methods of an existing user whom
-/// the name chooses, always the same. So nobody can tell from the method whether a user exists.
-fn decoy(accounts: &Accounts, name: &str) -> Verifier {
+/// Returns the verifier of an existing user whom an unknown name chooses, always the same. So
+/// nobody can tell from the method whether a user exists.
+fn model<'a>(accounts: &'a Accounts, name: &str) -> Option<&'a Verifier> {
     let mut hasher = DefaultHasher::new();
     name.hash(&mut hasher);
     let newest = accounts.users().last_key_value().map_or(0, |(id, _)| *id);
     let begin = hasher.finish() % (newest + 1);
-    let users = accounts.users().range(begin..).chain(accounts.users());
-    let mut verifiers = users.map(|(_, user)| &user.verifier);
-    let model = verifiers.find(|verifier| !verifier.is_empty());
+    let mut users = accounts.users().range(begin..).chain(accounts.users());
+    let found =
+        users.find(|(id, user)| !user.verifier.is_empty() || accounts.refuses_passwords(**id));
+    found.map(|(_, user)| &user.verifier)
+}
+
+/// Returns a verifier that no password fits, with the methods of `model`. A user without a password
+/// gets `caching_sha2_password`, because only that method delivers a token.
+fn decoy(model: Option<&Verifier>) -> Verifier {
     let mut decoy = Verifier {
         // No known text has one of these hashes.
         native: Bytes::from_static(&[0; 20]),
@@ -257,11 +264,10 @@ fn decoy(accounts: &Accounts, name: &str) -> Verifier {
             b"$A$005$nobody.has.this.salt...........................................",
         ),
     };
-    if model.is_some_and(|model| model.native.is_empty()) {
-        decoy.native = Bytes::new();
-    }
-    if model.is_some_and(|model| model.sha2.is_empty()) {
-        decoy.sha2 = Bytes::new();
+    match model {
+        Some(model) if model.native.is_empty() => decoy.native = Bytes::new(),
+        Some(model) if model.sha2.is_empty() => decoy.sha2 = Bytes::new(),
+        _ => {}
     }
     decoy
 }

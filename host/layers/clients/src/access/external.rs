@@ -80,6 +80,7 @@ impl Logins {
             until_us: Some(until_us),
             external: Some(Arc::new(user)),
             provider_token: Some(Arc::new(ProviderToken::new(token.text(), &accounts))),
+            password: None,
         })
     }
 }

@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
 use crate::access::sha256_crypt;
-use crate::types::Verifier;
+use crate::types::{Feature, Level, Verifier};
 
 /// Maximum length of a password in bytes, as in MySQL.
 pub(super) const PASSWORD_BYTES_MAX: usize = 256;
@@ -39,18 +39,29 @@ impl Scramble {
 }
 
 /// Returns the data by which a new password is checked, for the command that changes the state.
-/// Does not judge how easily the password can be guessed. Blocks for some milliseconds.
+/// Without a method, that is the slow hash alone. Does not judge how easily the password can be
+/// guessed. Blocks for some milliseconds.
 ///
 /// # Errors
 /// 1819 if the password cannot be used with MySQL clients, 1372 or 1827 if a hash is malformed.
 pub fn verifier(password: &NewPassword) -> Result<Verifier, Failure> {
-    match password {
-        NewPassword::Clear { method, password } => of_clear(*method, password),
-        NewPassword::Hash { method, hash } => of_hash(*method, hash),
-    }
+    verifier_at(Level::NEWEST, password)
 }
 
-/// Without a method, the user can log in with both.
+/// Works as [`verifier`], by the rules of a level.
+///
+/// # Errors
+/// As [`verifier`].
+pub fn verifier_at(level: Level, password: &NewPassword) -> Result<Verifier, Failure> {
+    let all = match password {
+        NewPassword::Clear { method, password } => of_clear(*method, password)?,
+        NewPassword::Hash { method, hash } => of_hash(*method, hash)?,
+    };
+    // `apply` would drop the fast hash too, but the log would keep it, and with the log a backup.
+    Ok(if level.has(Feature::StrictPasswords) { all.without_spare_hash() } else { all })
+}
+
+/// Without a method, returns the hashes of both.
 fn of_clear(method: Option<AuthMethod>, password: &str) -> Result<Verifier, Failure> {
     if password.is_empty() {
         return Ok(Verifier::default());
@@ -271,17 +282,19 @@ mod tests {
         let has = |verifier: Verifier| (!verifier.native.is_empty(), !verifier.sha2.is_empty());
         assert_eq!(has(clear(Some(NATIVE), "x").unwrap()), (true, false));
         assert_eq!(has(clear(Some(SHA2), "x").unwrap()), (false, true));
-        assert_eq!(has(clear(None, "x").unwrap()), (true, true));
+        assert_eq!(has(clear(None, "x").unwrap()), (false, true));
+        let plain = NewPassword::Clear { method: None, password: "x".to_owned() };
+        assert_eq!(has(verifier_at(Level::NINTH, &plain).unwrap()), (true, true));
     }
 
     #[test]
     fn answers_to_a_scramble_are_checked() {
         let (scramble, other) = (Scramble::random(), Scramble([7; 20]));
-        let verifier = clear(None, "secret").unwrap();
+        let verifier = clear(Some(NATIVE), "secret").unwrap();
         let answer = scramble_native(&scramble.0, b"secret").unwrap();
         assert!(!is_native_answer(&verifier, &other, &answer));
         assert!(!is_native_answer(&verifier, &scramble, &answer[1..]));
-        assert!(!is_native_answer(&clear(None, "Secret").unwrap(), &scramble, &answer));
+        assert!(!is_native_answer(&clear(Some(NATIVE), "Secret").unwrap(), &scramble, &answer));
         assert!(is_native_answer(&verifier, &scramble, &answer));
 
         let known = double_hash(b"secret");

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::access::token::{Claims, Credential, seal};
 use crate::access::{self, AccountSource, Login, Logins, Scramble, new_api_token};
 use crate::state_machine::{Accounts, DB_ADMIN, PUBLIC, USER_ADMIN};
-use crate::types::{ExternalCommand, Token, Verifier};
+use crate::types::{ExternalCommand, Level, Token, Verifier};
 
 const NATIVE: AuthMethod = AuthMethod::MysqlNativePassword;
 const SHA2: AuthMethod = AuthMethod::CachingSha2Password;
@@ -68,8 +68,10 @@ fn frontend(accounts: &Accounts) -> (Arc<Source>, Arc<Logins>) {
     (source, logins)
 }
 
+/// Without a method, returns the hashes of both.
 fn verifier(method: Option<AuthMethod>, password: &str) -> Verifier {
-    access::verifier(&NewPassword::Clear { method, password: password.to_owned() }).unwrap()
+    let password = NewPassword::Clear { method, password: password.to_owned() };
+    access::verifier_at(Level::NINTH, &password).unwrap()
 }
 
 /// Returns accounts with the user `jack`, who has the password `secret` and two roles.
@@ -375,5 +377,59 @@ async fn a_token_instead_of_the_password_does_not_count_as_a_wrong_password() {
             attempt.with_password(token.as_bytes()).await.unwrap();
         }
         assert_eq!(!began.elapsed().is_zero(), waits, "{answered}");
+    }
+}
+
+/// Works as [`with_api_token`], with a token that [`Login::check`] accepts by the real clock.
+fn with_lasting_token() -> (Accounts, String) {
+    let (accounts, text) = with_api_token();
+    let token = Token { expires_us: u64::MAX, ..accounts.tokens()[&101].clone() };
+    (accounts.with_token(101, token), text)
+}
+
+#[tokio::test]
+async fn a_user_without_a_password_needs_a_token_or_a_certificate_once_the_level_has_risen() {
+    let (accounts, api_token) = with_lasting_token();
+    let accounts = accounts.with_user(100, JACK, Verifier::default(), &[DB_ADMIN]);
+    let (source, logins) = frontend(&accounts.clone().at_level(Level::NINTH));
+    let early = logins.with_password("jack", "", here()).await.unwrap();
+    let (early_token, _) = logins.issue(&early).await.unwrap();
+
+    let accounts = accounts.at_level(Level::TENTH);
+    *source.applied.lock() = Arc::new(accounts.clone());
+    assert!(early.check(&accounts).unwrap_err().message.contains("has no password"));
+    refused(logins.with_token(&early_token, here()).await);
+    for name in ["jack", "jill"] {
+        let expected = format!("Access denied for user '{name}'@'10.0.0.1' (using password: NO)");
+        assert_eq!(refused(logins.with_password(name, "", here()).await), expected);
+        assert_eq!(logins.begin(name, here()).await.unwrap().method(NATIVE), SHA2, "{name}");
+    }
+
+    let by_token = logins.with_password("jack", &api_token, here()).await.unwrap();
+    let certified = logins.with_certificate("jack", here()).await.unwrap();
+    assert_eq!([by_token.check(&accounts), certified.check(&accounts)], [Ok(()), Ok(())]);
+    assert!(logins.issue(&certified).await.is_err());
+}
+
+#[tokio::test]
+async fn a_login_ends_with_its_password_but_not_with_a_spare_hash() {
+    let (accounts, api_token) = with_lasting_token();
+    let (source, logins) = frontend(&accounts);
+    source.now_us.store(crate::types::wall_clock_us().cast_unsigned(), Ordering::Relaxed);
+    let by_password = logins.with_password("jack", "secret", here()).await.unwrap();
+    let (login_token, _) = logins.issue(&by_password).await.unwrap();
+    let by_login_token = logins.with_token(&login_token, here()).await.unwrap();
+    let by_api_token = logins.with_token(&api_token, here()).await.unwrap();
+
+    let slow = accounts.users()[&100].verifier.clone().without_spare_hash();
+    for (stored, holds) in [
+        (slow, true),
+        (verifier(Some(NATIVE), "secret"), true),
+        (verifier(None, "new"), false),
+        (Verifier::default(), false),
+    ] {
+        let accounts = accounts.clone().with_user(100, JACK, stored, &[DB_ADMIN]);
+        let logins = [&by_password, &by_login_token, &by_api_token];
+        assert_eq!(logins.map(|login| login.check(&accounts).is_ok()), [holds, holds, true]);
     }
 }

@@ -16,7 +16,7 @@
 //!   ends. Only with both, a token and the state, could he log in until the password is changed.
 //!
 //! The proof of an empty password is empty, so anybody can make a login token for a user without a
-//! password. Such a user needs no token to log in either.
+//! password. Such a token counts only where the empty password itself does.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, NONCE_LEN, Nonce, RandomizedNonceKey};
 use base64::Engine;
@@ -125,7 +125,8 @@ impl Credential {
     pub fn accepts(self, proof: &[u8], accounts: &Accounts) -> bool {
         match self {
             Self::Password(user) => {
-                accounts.users().get(&user).is_some_and(|user| is_proof(&user.verifier, proof))
+                !accounts.refuses_passwords(user)
+                    && accounts.users().get(&user).is_some_and(|it| is_proof(&it.verifier, proof))
             }
             Self::Token(id) => {
                 let token = accounts.tokens().get(&id);

@@ -9,8 +9,10 @@ use crate::proto::client::{
 use crate::session::{Answer, Consistency};
 use crate::types::Generation;
 
-pub fn consistency(wanted: Wanted) -> Consistency {
+pub fn consistency(wanted: Wanted, wait_lsn: u64) -> Consistency {
     match wanted {
+        // A request without the field has this value too. With an LSN, the client has chosen it.
+        Wanted::Session if wait_lsn == 0 => Consistency::Auto,
         Wanted::Session => Consistency::Session,
         Wanted::Linearizable => Consistency::Linearizable,
         Wanted::Any => Consistency::Any,

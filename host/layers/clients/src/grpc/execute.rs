@@ -84,7 +84,7 @@ async fn run(
     client: &CheckedClient,
     request: ExecuteRequest,
 ) -> Result<Answer, Failure> {
-    let consistency = convert::consistency(request.consistency());
+    let consistency = convert::consistency(request.consistency(), request.wait_lsn);
     let timeout = timeout_of(request.timeout_ms);
     let database = Some(request.database).filter(|name| !name.is_empty());
     let module = Some(request.module.to_ascii_lowercase()).filter(|name| !name.is_empty());

@@ -45,6 +45,20 @@ pub(super) async fn check(
     next.run(Request::from_parts(head, body)).await
 }
 
+/// Answers only the paths without a login if a connection lacks the TLS that it needs.
+pub(super) async fn check_encryption(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    request: Request,
+    next: Next,
+) -> Response {
+    if peer.is_exposed && !is_open(&services.config(), request.uri().path()) {
+        let reason = "This port requires TLS for all but probes: begin the address with https://\n";
+        return (StatusCode::BAD_REQUEST, reason).into_response();
+    }
+    next.run(request).await
+}
+
 /// Returns the user that sends a request, if the user may use the path.
 async fn user(
     services: &dyn FrontendServices,

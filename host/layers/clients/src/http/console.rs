@@ -94,8 +94,10 @@ fn file(name: &str, headers: &HeaderMap) -> Response {
 
 async fn about(State(services): Services, Extension(siblings): Extension<Siblings>) -> Json<Value> {
     let catalog = services.config().public_url(Port::Rest);
+    // The page only compares frontends by this, before its login. The id itself needs a login.
+    let cluster = blake3::hash(services.status().cluster.to_string().as_bytes());
     Json(json!({
-        "cluster": services.status().cluster.to_string(),
+        "cluster": cluster.to_string(),
         "open": services.logins().accounts().is_open(),
         "rest_port": services.config().rest_port,
         "rest_tls": services.tls().mode(Port::Rest) != TlsMode::Off,

@@ -123,7 +123,7 @@ impl Connection {
         let (capabilities, credentials) = handshake::response(&payload).map_err(End::Farewell)?;
         self.capabilities = capabilities;
         if !self.channel.is_encrypted() {
-            if mode == TlsMode::Require {
+            if !tls.admits_plain(Port::Query, self.peer) {
                 let message = "Connections using insecure transport are prohibited: this frontend \
                                requires TLS. Switch it on in the client, for example with --ssl";
                 return Err(End::Farewell(Failure::of(errors::TLS_REQUIRED, message)));

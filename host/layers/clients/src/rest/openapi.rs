@@ -11,7 +11,10 @@ use crate::session::{
 /// The end of the name of a type as a request has it: without unknown members.
 const CLOSED: &str = ".InRequest";
 
-pub(super) fn document(Application { name, version, api }: &Application, config: &Config) -> Value {
+pub(super) fn document(
+    Application { name, version, api, .. }: &Application,
+    config: &Config,
+) -> Value {
     let mut paths = json!({ "/events": { "get": events(&api.topics) } });
     for call in &api.calls {
         paths[format!("/{}", call.name)]["post"] = operation(call, api.has_idempotency_keys);

@@ -2,51 +2,41 @@
 
 use std::sync::Arc;
 
-use quorate_sql::{
-    Account, Completion, KillTarget, RoleChoice, SessionStatement, SystemPrivilege, TransactionMode,
-};
-use quorate_wire::{Column, ColumnType, Failure, Reply, errors};
+use quorate_sql::{Account, KillTarget, RoleChoice, SessionStatement, SystemPrivilege};
+use quorate_wire::{Column, ColumnType, Failure, Reply};
 
 use crate::session::running::{Effect, Running};
-use crate::session::set::read_only_warning;
 use crate::session::{Session, Statement, show, signed};
 use crate::state_machine::Accounts;
-
-/// The transaction that the client has begun. It only affects warnings and the status that MySQL
-/// clients get, because each statement is a transaction of its own.
-#[derive(Debug, Default)]
-pub(super) struct Transaction {
-    /// True from `BEGIN` to `COMMIT` or `ROLLBACK`.
-    pub open: bool,
-    /// True if a statement has changed something since the last `BEGIN`, `COMMIT` or `ROLLBACK`.
-    pub written: bool,
-}
 
 impl Session {
     pub(super) async fn answer(
         &mut self,
         statement: SessionStatement,
+        sql: &str,
         running: &Running,
     ) -> Result<Reply, Failure> {
         match statement {
-            SessionStatement::Set(assignments) => self.set(assignments, running).await,
+            SessionStatement::Set(assignments) => {
+                let had_autocommit = self.autocommit();
+                let reply = self.set(assignments, running).await?;
+                if had_autocommit && !self.autocommit() {
+                    self.check_lasting()?;
+                }
+                Ok(reply)
+            }
             SessionStatement::SetTransaction { scope, modes } => {
                 self.set_transaction(scope, &modes, running).await
             }
-            SessionStatement::Begin(modes) => Ok(self.begin_transaction(&modes)),
+            SessionStatement::Begin(modes) => self.begin_transaction(&modes),
             SessionStatement::Commit(completion) => {
                 self.end_transaction(completion);
                 Ok(Reply::done())
             }
-            SessionStatement::Rollback(completion) => Ok(self.roll_back(completion)),
+            SessionStatement::Rollback(completion) => self.roll_back(completion),
             // `execute` answers it, because the module may have savepoints.
             SessionStatement::Savepoint => Ok(Reply::done()),
-            SessionStatement::RollbackToSavepoint => {
-                let Transaction { open, written } = self.transaction;
-                let reply = self.roll_back(Completion::default());
-                self.transaction = Transaction { open, written };
-                Ok(reply)
-            }
+            SessionStatement::RollbackToSavepoint => self.roll_back_to_savepoint(sql),
             SessionStatement::ShowVariables { scope, filter } => {
                 let globals = self.sessions.globals();
                 show::variables(scope, &self.values.all(), &globals, filter.as_ref())
@@ -70,8 +60,7 @@ impl Session {
             SessionStatement::ShowCollation(filter) => show::collations(filter.as_ref()),
             SessionStatement::ShowCharacterSet(filter) => show::charsets(filter.as_ref()),
             SessionStatement::ShowPlugins => Ok(show::plugins()),
-            // Accepted without effect, as in StarRocks, because clients lock tables for a dump.
-            SessionStatement::LockTables => Ok(Reply::done()),
+            SessionStatement::LockTables => self.lock_tables(sql),
             SessionStatement::ShowPrivileges => Ok(show::privileges()),
             SessionStatement::Kill { target, id } => self.kill(id, target, running).await,
         }
@@ -123,33 +112,6 @@ impl Session {
         let waited = backend.execute(self.context(running), Statement::Wait);
         running.wait(Effect::None, waited).await?;
         Ok(self.sessions.logins().accounts())
-    }
-
-    fn begin_transaction(&mut self, modes: &[TransactionMode]) -> Reply {
-        self.transaction = Transaction { open: true, written: false };
-        let mut reply = Reply::done();
-        if modes.contains(&TransactionMode::ReadOnly) {
-            reply.warnings.push(read_only_warning());
-        }
-        reply
-    }
-
-    fn roll_back(&mut self, completion: Completion) -> Reply {
-        let ended = self.end_transaction(completion);
-        if !ended.written || (!ended.open && self.autocommit()) {
-            return Reply::done();
-        }
-        Reply::done().with_warning(
-            errors::NOT_ROLLED_BACK.number,
-            "each statement takes effect at once; earlier changes could not be rolled back",
-        )
-    }
-
-    /// Ends the transaction and returns it. Begins the next one after `AND CHAIN`.
-    fn end_transaction(&mut self, completion: Completion) -> Transaction {
-        self.released |= completion.release;
-        let next = Transaction { open: completion.chain, written: false };
-        std::mem::replace(&mut self.transaction, next)
     }
 }
 

@@ -30,6 +30,8 @@ pub struct Application {
     pub version: String,
     /// The calls, types and live topics that the module offers.
     pub api: Arc<Api>,
+    /// True if the caller has `USE MODULE`. Without it, only a guarded module admits the caller.
+    pub has_grant: bool,
 }
 
 /// An active module, as one caller sees it.

@@ -10,12 +10,15 @@ use quorate_wire::{Column, Failure, HttpAnswer, Reply};
 use tokio::time::Instant;
 
 use crate::query;
-use crate::session::{FollowUp, Request};
+use crate::session::{FollowUp, Request, TransactionDemands};
 use crate::types::{Caller, Cancel, Generation, LogPosition};
 
 /// The freshness that a statement requires of the state it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Consistency {
+    /// The default of statements: `LinearizableChange` for the data of an application, and
+    /// `Session` for the host's own tables and those of the module that ships.
+    Auto,
     /// The state includes the LSN in [`StatementContext::token`].
     Session,
     /// The state includes every write that any frontend acknowledged before the statement began.
@@ -48,6 +51,8 @@ pub struct StatementContext {
     pub database: Option<String>,
     /// The required freshness of the state that the statement reads.
     pub consistency: Consistency,
+    /// The things that the client's transaction relies on. Only a statement has any.
+    pub demands: TransactionDemands,
     /// The greatest LSN that the client has seen. The state that the statement reads must include
     /// it, except with [`Consistency::Any`].
     pub token: u64,
@@ -71,6 +76,7 @@ impl StatementContext {
             module: None,
             database: None,
             consistency: Consistency::Session,
+            demands: TransactionDemands::default(),
             token: 0,
             foreign_position: None,
             deadline,

@@ -6,10 +6,17 @@ use quorate_sql::SystemPrivilege;
 use tonic::metadata::{BinaryMetadataValue, MetadataMap};
 
 use super::AllOf;
+use crate::state_machine::Accounts;
+use crate::types::Caller;
 
-/// The privileges for a backup. It also contains the hashes of all passwords, so its reader must be
-/// an administrator of accounts.
-pub const SAVE: AllOf = &[SystemPrivilege::Repository, SystemPrivilege::Grant];
+/// Returns the privileges with which a caller saves a backup. A backup contains the hashes of all
+/// passwords, so `db_admin` lacks `BACKUP`. An administrator of accounts who reads all changes
+/// needs no further privilege.
+pub fn privileges_to_save(accounts: &Accounts, caller: &Caller) -> AllOf {
+    let wider: AllOf = &[SystemPrivilege::Repository, SystemPrivilege::Grant];
+    let has_wider = wider.iter().all(|privilege| accounts.may(caller, *privilege));
+    if has_wider { wider } else { &[SystemPrivilege::Backup] }
+}
 
 /// The status of the cluster's scheduled backups.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -41,13 +41,16 @@ pub struct Peer {
     /// The user that the client's TLS certificate names. `None` if the client has sent no
     /// certificate that this frontend could verify.
     pub certificate: Option<Arc<str>>,
+    /// True if the connection may carry only probes, because it lacks TLS.
+    pub is_exposed: bool,
 }
 
 impl Peer {
     /// Creates the other side of a connection from its address and its verified certificate.
     pub fn new(address: SocketAddr, certificate: Option<&Arc<PeerCertificate>>) -> Self {
         let user = certificate.and_then(|certificate| certificate.user());
-        Self { address: address.ip().to_canonical(), certificate: user.map(Arc::from) }
+        let address = address.ip().to_canonical();
+        Self { address, certificate: user.map(Arc::from), is_exposed: false }
     }
 }
 
@@ -191,7 +194,11 @@ mod tests {
     }
 
     fn peer(certificate: Option<&str>) -> Peer {
-        Peer { address: [127, 0, 0, 1].into(), certificate: certificate.map(Arc::from) }
+        Peer {
+            address: [127, 0, 0, 1].into(),
+            certificate: certificate.map(Arc::from),
+            is_exposed: false,
+        }
     }
 
     #[test]

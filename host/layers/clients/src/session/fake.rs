@@ -68,7 +68,8 @@ pub(crate) fn root() -> Login {
 pub(crate) fn login(accounts: &Accounts, user: u64) -> Login {
     let caller = accounts.caller(user, None).expect("there is such a user");
     let account = accounts.users()[&user].name.clone();
-    Login { caller, account, token: None, until_us: None, external: None, provider_token: None }
+    let (token, until_us, external, provider_token, password) = Default::default();
+    Login { caller, account, token, until_us, external, provider_token, password }
 }
 
 impl Fake {
@@ -89,12 +90,14 @@ impl Fake {
         let settings = Settings {
             sessions_max,
             trusted: Trusted::new(trusted, Vec::new()),
+            is_insecure: true,
             memory: query::Memory::of_frontend(256 << 20),
             version: "8.0.33".to_owned(),
             current_version: "0.1.0 test".to_owned(),
             last_connection: ConnectionId(0),
             generation: Generation(2),
             audit,
+            shows_arguments: false,
         };
         let fake = Arc::clone(self);
         let replicated = move || fake.settings.lock().clone().into_iter().collect();

@@ -64,7 +64,7 @@ async fn pass(
     next: Next,
 ) -> Response {
     if let Some(address) = forwarded(&front.proxies, peer.address, request.headers()) {
-        request.extensions_mut().insert(ConnectInfo(Peer { address, certificate: None }));
+        request.extensions_mut().insert(ConnectInfo(Peer { address, certificate: None, ..peer }));
     }
     if let Some(inner) = front.inner(request.uri().path()) {
         let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
@@ -99,7 +99,8 @@ mod tests {
             [("trusted_proxies", "10.9.0.1"), ("public_console_url", "http://a.test/console")];
         let config = Config::from_settings(&settings(&keys)).unwrap();
         let front = Front::new(&config, Port::Http, vec!["/console/main.js".to_owned()]);
-        let peer = Peer { address: peer.into(), certificate: Some("root".into()) };
+        let peer =
+            Peer { address: peer.into(), certificate: Some("root".into()), is_exposed: false };
         let request = Request::builder().uri(target).header("X-Forwarded-For", "10.1.0.7");
         let request = request.extension(ConnectInfo(peer)).body(Body::empty()).unwrap();
         let answer = front.before(Router::new().fallback(echo)).oneshot(request).await.unwrap();

@@ -207,13 +207,14 @@ impl Identity {
 
     /// Checks that a session that began with a token does not use its user's rights over the own
     /// account. Otherwise a token for one role could make itself another one for all roles, or
-    /// outlive its expiry.
+    /// outlive its expiry. Nor may a session after `EXECUTE AS`, whose access would outlive the
+    /// privilege `IMPERSONATE`.
     ///
     /// # Errors
     /// 5203 if the statement changes the own account.
     pub fn check_own(&self, statement: &AccountStatement) -> Result<(), Failure> {
         let by_token = self.login.as_ref().is_some_and(|login| login.is_by_token());
-        if !by_token && self.allowed.is_none() {
+        if !by_token && self.allowed.is_none() && self.impersonated.is_empty() {
             return Ok(());
         }
         let is_own = |user: &Account| self.is_own(user);
@@ -226,6 +227,11 @@ impl Identity {
         };
         if !changes_own {
             return Ok(());
+        }
+        if !self.impersonated.is_empty() {
+            let message = "Access denied: after EXECUTE AS, a session cannot change the password, \
+                           default roles and tokens of its account; log in as that user";
+            return Err(Failure::of(errors::DENIED, message));
         }
         if self.external().is_some() {
             let message = "Access denied: a user of an identity provider has no password, default \
@@ -259,6 +265,27 @@ impl Identity {
             login.caller.is_anonymous = false;
         }
         self.accounts = None;
+    }
+
+    /// Returns whether a statement changes the password with which this session has logged in.
+    pub fn changes_password(&self, statement: &AccountStatement) -> bool {
+        let is_own = match statement {
+            AccountStatement::SetPassword { user, .. } => {
+                user.as_ref().is_none_or(|user| self.is_own(user))
+            }
+            AccountStatement::AlterUser { user, .. } => self.is_own(user),
+            _ => false,
+        };
+        let is_by_password = |login: &Login| login.password.is_some() || login.caller.is_anonymous;
+        is_own && self.login.as_ref().is_some_and(is_by_password)
+    }
+
+    /// Lets the session outlast its own [change of the password](Self::changes_password), but not
+    /// the next one.
+    pub fn follow_password(&mut self, accounts: &Accounts) {
+        if let Some(login) = &mut self.login {
+            login.bind_to_password(accounts);
+        }
     }
 
     /// Returns the user of an identity provider, unless `EXECUTE AS` has replaced it.

@@ -113,11 +113,15 @@ impl Follower {
             let LiveBatch { events, heartbeat, memory } =
                 self.batches.next().await.ok_or_else(aborted)??;
             // The check follows the read, so no event after a REVOKE passes it.
-            self.confirm()?;
+            let has_grant = self.confirm()?.has_grant;
             let caller = self.identity.caller();
             let is_wanted = |topic| self.topics.is_empty() || self.topics.contains(topic);
             let seen = events.iter().filter(|event| {
-                is_wanted(&event.topic) && event.audience.includes(caller.id, &caller.roles)
+                let is_addressed = match &event.audience {
+                    Audience::All => has_grant,
+                    chosen => chosen.includes(caller.id, &caller.roles),
+                };
+                is_wanted(&event.topic) && is_addressed
             });
             let mut parts: Vec<_> = seen.map(|event| event.lines.clone()).collect();
             // Events show life too, and a large one is sent without a copy only if it is alone.
@@ -136,10 +140,12 @@ impl Follower {
     }
 
     /// Checks the login, the privilege and the topics in the state that this frontend has now.
-    fn confirm(&mut self) -> Result<(), Failure> {
+    fn confirm(&mut self) -> Result<Application, Failure> {
         self.identity.confirm(self.sessions.logins())?;
         match self.sessions.backend().application(self.identity.caller(), Some(&self.module))? {
-            Some(application) => Self::check_topics(&application, &self.topics),
+            Some(application) => {
+                Self::check_topics(&application, &self.topics).map(|()| application)
+            }
             None => {
                 let message = "the version of the module that is active now has no live events";
                 Err(Failure::of(errors::NOT_FOUND, message))

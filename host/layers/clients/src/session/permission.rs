@@ -118,7 +118,7 @@ mod tests {
     async fn a_call_needs_its_privilege_when_it_begins() {
         let (fake, sessions) = Fake::sessions(1);
         fake.close(&[]);
-        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None };
+        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None, is_exposed: false };
         let without = fake::login(&sessions.logins().accounts(), ETL);
         let refused = require(&sessions, &peer, without.clone(), REPOSITORY, "Subscribe").await;
         assert!(errors::DENIED.is(&refused.unwrap_err()));

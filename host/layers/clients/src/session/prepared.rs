@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate_sql::{bind, is_query, placeholders, quote_string, redacted};
+use quorate_sql::{bind, is_query, placeholders, quote_string};
 use quorate_wire::{Column, Failure, Reply, Value, errors};
 
 use crate::query::{Held, Memory, size, string};
@@ -101,7 +101,7 @@ impl Session {
         }
         let nulls = vec!["NULL".to_owned(); count];
         let text = bind(sql, &nulls).map_err(syntax)?;
-        let running = self.begin(&redacted(sql), true);
+        let running = self.begin(&self.shown(sql), true);
         let scope = self.own_scope();
         let backend = self.sessions.backend();
         let columns = backend.describe(self.context(&running), scope, text);

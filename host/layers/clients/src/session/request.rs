@@ -12,9 +12,10 @@ use std::borrow::Cow;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use bytes::Bytes;
-use quorate_sql::{called_name, redacted};
+use quorate_sql::called_name;
 use quorate_wire::{Api, Codec, Header, HttpRequest, Writer, api};
 
+use super::outline::outline;
 use crate::wasm;
 
 const KEY_HEADER: &str = "idempotency-key";
@@ -238,10 +239,10 @@ impl Request {
         Some(blake3::Hasher::new().update(&target).update(form.body).finalize().into())
     }
 
-    /// Returns the request for people, without passwords and bodies.
+    /// Returns the request for people, without values and bodies.
     pub fn summary(&self) -> Cow<'_, str> {
         match (self.text(), self.http_form()) {
-            (Some(text), _) => redacted(text),
+            (Some(text), _) => outline(text).into(),
             (_, Some(form)) => format!("{} {}", form.method, form.path.concat()).into(),
             (None, None) => format!("{} bytes", self.for_sandbox().size()).into(),
         }

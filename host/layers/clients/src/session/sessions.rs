@@ -46,6 +46,8 @@ pub struct Settings {
     pub sessions_max: usize,
     /// The addresses from which clients can open sessions.
     pub trusted: Trusted,
+    /// True if clients are served while `root` has no password.
+    pub is_insecure: bool,
     /// The account that is charged with the memory of all clients.
     pub memory: Arc<Memory>,
     /// The MySQL version that is reported to clients, in `@@version`.
@@ -58,6 +60,8 @@ pub struct Settings {
     pub generation: Generation,
     /// The log of statements.
     pub audit: Audit,
+    /// True if that log and the process list show statements with their values.
+    pub shows_arguments: bool,
 }
 
 /// Returns the replicated settings, by name.
@@ -132,6 +136,11 @@ impl Sessions {
 
     /// Returns the reason why a client at this address is not served, or `None` if it may log in.
     pub(crate) fn refusal(&self, address: IpAddr) -> Option<String> {
+        if !self.settings.is_insecure && self.logins().accounts().is_open() {
+            let reason = "root has no password, so this frontend serves nobody: start it with \
+                          --reset-root-password-from FILE, or set insecure = true";
+            return Some(reason.to_owned());
+        }
         let trusted = &self.settings.trusted;
         if let Some(reason) = trusted.refusal_while_open(address)
             && self.logins().accounts().is_open()

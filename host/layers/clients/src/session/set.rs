@@ -84,6 +84,12 @@ impl Session {
         modes: &[TransactionMode],
         running: &Running,
     ) -> Result<Reply, Failure> {
+        // Without a scope, the modes hold for the next transaction only.
+        let Some(scope) = scope else {
+            self.transaction.set_modes(modes);
+            return Ok(Reply::done());
+        };
+
         let mut draft = self.draft();
         for mode in modes {
             let (name, value) = match mode {
@@ -95,14 +101,7 @@ impl Session {
                 TransactionMode::ReadWrite => ("transaction_read_only", "OFF"),
                 TransactionMode::ConsistentSnapshot => continue,
             };
-            if *mode == TransactionMode::ReadOnly {
-                draft.warnings.push(read_only_warning());
-            }
-            // Without a scope, a mode holds for the next transaction only. Each statement is a
-            // transaction of its own, so nothing is stored.
-            if let Some(scope) = scope {
-                draft.assign(scope, name, Some(value.into()))?;
-            }
+            draft.assign(scope, name, Some(value.into()))?;
         }
         self.commit(draft, running).await
     }
@@ -351,11 +350,6 @@ impl Draft {
 /// Returns the approximate memory of variables.
 fn bytes(values: &Values) -> usize {
     values.iter().map(|(name, value)| name.len() + query::size(value)).sum()
-}
-
-pub(super) fn read_only_warning() -> Warning {
-    let message = "read-only transactions are accepted and not enforced".to_owned();
-    Warning { code: errors::UNSUPPORTED.number, message }
 }
 
 fn check_access(variable: &Variable, scope: Scope) -> Result<(), Failure> {

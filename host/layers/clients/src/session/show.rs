@@ -125,10 +125,12 @@ fn purpose(privilege: SystemPrivilege) -> &'static str {
         SystemPrivilege::Plugin => "To install, activate and retire modules",
         SystemPrivilege::File => "To install modules from files of a frontend",
         SystemPrivilege::Operate => "To see the cluster, change settings and end statements",
-        SystemPrivilege::Security => "To change the settings for signatures of modules",
-        SystemPrivilege::Repository => "To save backups and subscribe to all changes",
+        SystemPrivilege::Security => "To change the settings that protect the cluster",
+        SystemPrivilege::Repository => "To subscribe to all changes",
         SystemPrivilege::CreateExternalCatalog => "To create catalogs",
         SystemPrivilege::UseModule => "To use all modules without access control of their own",
+        SystemPrivilege::Backup => "To save backups",
+        SystemPrivilege::Maintain => "To work on maintenance, and to check and clean files",
     }
 }
 

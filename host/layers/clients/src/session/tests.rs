@@ -3,6 +3,7 @@
 mod accounts;
 mod shows;
 mod steps;
+mod transactions;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::Ordering;
@@ -214,6 +215,7 @@ async fn the_wanted_consistency_reaches_the_backend() {
         ("ANY", Consistency::Any),
         ("bounded", Consistency::Bounded { max_staleness }),
         ("session", Consistency::Session),
+        ("auto", Consistency::Auto),
     ] {
         let set = format!("SET read_consistency = '{value}', max_staleness_ms = 250");
         session.execute(&set).await.unwrap();
@@ -273,7 +275,7 @@ async fn set_in_the_forms_of_drivers() {
         ("SET AUTOCOMMIT = 0", 0),
         ("SET @@session.autocommit = OFF", 0),
         ("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", 0),
-        ("SET SESSION TRANSACTION READ ONLY", 1),
+        ("SET SESSION TRANSACTION READ ONLY", 0),
         ("SET nobody_knows = 1, @@session.nor_this = 'x'", 2),
         ("SET time_zone = '+08:00'", 0),
         ("SET time_zone = 'Europe/Berlin'", 0),

@@ -92,7 +92,9 @@ impl axum::serve::Listener for Listener {
 /// Gives handlers the other side of the connection.
 impl Connected<IncomingStream<'_, Listener>> for Peer {
     fn connect_info(stream: IncomingStream<'_, Listener>) -> Self {
-        Self::new(stream.io().peer(), stream.io().certificate())
+        let connection = stream.io();
+        let is_exposed = connection.is_exposed();
+        Self { is_exposed, ..Self::new(connection.peer(), connection.certificate()) }
     }
 }
 

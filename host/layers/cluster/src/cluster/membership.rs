@@ -9,6 +9,7 @@ pub(super) mod dispute;
 pub mod founding;
 pub mod helper_watch;
 pub mod initial;
+pub(super) mod join_proof;
 pub mod keeper;
 pub mod lobby;
 pub mod peer_access;

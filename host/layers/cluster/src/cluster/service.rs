@@ -5,7 +5,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_sql::KillTarget;
 use quorate_wire::{Codec, errors};
-use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
@@ -16,6 +15,7 @@ use crate::cluster::membership::announce::is_reachable;
 use crate::cluster::membership::confirm;
 use crate::cluster::membership::helper_watch::leader_address;
 use crate::cluster::membership::initial::{survey, welcome};
+use crate::cluster::membership::join_proof::CheckedJoin;
 use crate::cluster::membership::peer_access::PeerCaller;
 use crate::cluster::membership::standing;
 use crate::cluster::membership::start_check::start_number_at;
@@ -166,6 +166,7 @@ impl Answering {
         &self,
         request: JoinRequest,
         (caller, clock_us): (Option<PeerCaller>, i64),
+        checked: &CheckedJoin,
         is_denied: &mut bool,
     ) -> Result<Response<JoinResponse>, Status> {
         check_release(&request)?;
@@ -226,10 +227,9 @@ impl Answering {
             return Ok(Response::new(JoinResponse { answer }));
         }
         let (join_nonce, version) = (request.join_nonce, request.version);
-        let entry = match request.join_token.as_str() {
-            "" => MembershipChange::Join { node, ports, version, join_nonce },
-            token => {
-                let sha256 = Sha256::digest(token).into();
+        let entry = match checked.token_hash(self.cluster(), node, &request.join_token) {
+            None => MembershipChange::Join { node, ports, version, join_nonce },
+            Some(sha256) => {
                 MembershipChange::JoinWithToken { node, ports, version, join_nonce, sha256 }
             }
         };
@@ -258,6 +258,7 @@ impl Answering {
             node: node.0,
             kind: frontend.kind.name().to_owned(),
             members: self.cluster().machine().view().frontends().into_iter().map(member).collect(),
+            secret_files: checked.secrets.0.clone(),
         }));
         Ok(Response::new(JoinResponse { answer }))
     }
@@ -269,10 +270,11 @@ impl Service for Answering {
         let clock_us = self.cluster().clock_us();
         let caller = caller(&request);
         let (mut request, mut is_denied) = (request.into_inner(), false);
+        let checked = self.cluster().check_join(&request, caller.as_ref()).await?;
         if request.initial_members.is_empty() || !self.cluster().config().get().members.is_set() {
             let port = u16::try_from(request.edit_log_port).unwrap_or_default();
             let registered = self.registered_at(&Address { host: request.host.clone(), port });
-            let entered = self.enter(request, (caller, clock_us), &mut is_denied).await;
+            let entered = self.enter(request, (caller, clock_us), &checked, &mut is_denied).await;
             if let Some((node, _)) = registered
                 && let Some(obstacle) = join_obstacle(&entered)
             {
@@ -289,12 +291,12 @@ impl Service for Answering {
         check_release(&request)?;
         request.join_token = welcome::token(request.join_nonce);
         self.operations.welcome(&address, &request, false).await?;
-        let entered = self.enter(request.clone(), (None, clock_us), &mut is_denied).await;
+        let entered = self.enter(request.clone(), (None, clock_us), &checked, &mut is_denied).await;
         if !is_denied {
             return entered;
         }
         self.operations.welcome(&address, &request, true).await?;
-        self.enter(request, (None, clock_us), &mut is_denied).await
+        self.enter(request, (None, clock_us), &checked, &mut is_denied).await
     }
 
     async fn survey(
@@ -313,6 +315,7 @@ impl Service for Answering {
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusResponse>, Status> {
+        caller(&request).as_ref().map_or(Ok(()), PeerCaller::check_member)?;
         let stranger = caller(&request).filter(|caller| !caller.is_frontend());
         let is_frontend = stranger.is_none();
         let request = request.into_inner();
@@ -365,6 +368,7 @@ impl Service for Answering {
         request: Request<AnnounceRequest>,
     ) -> Result<Response<AnnounceResponse>, Status> {
         let (caller, request) = (caller(&request), request.into_inner());
+        caller.as_ref().map_or(Ok(()), PeerCaller::check_member)?;
         let mut recorded = caller.map_or(Ok(()), |caller| caller.check_announced(&request.host));
         if recorded.is_ok() {
             recorded = self.record_address(request.clone()).await;

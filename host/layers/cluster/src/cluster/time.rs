@@ -40,9 +40,15 @@ impl Cluster {
             )));
         }
         let Pause { age_us, left_us, .. } = view.timekeeping().pause?;
+        let jobs = if view.level().has(Feature::JobsWaitAfterLeap) {
+            ", and the jobs that the leap has made due wait"
+        } else {
+            ""
+        };
         Some(FrontendProblemKind::DeletionPaused.of(format!(
-            "the time has leapt from {} UTC, so nothing is deleted by age for another {} h. If the \
-             clocks are right, ALTER SYSTEM CONFIRM CLOCK ends this pause. If not, set them first",
+            "the time has leapt from {} UTC, so nothing is deleted by age for another {} h{jobs}. \
+             If the clocks are right, ALTER SYSTEM CONFIRM CLOCK ends this pause. If not, set them \
+             first",
             time(age_us),
             Duration::from_micros(left_us).as_secs().div_ceil(3600)
         )))

@@ -14,6 +14,7 @@ mod external;
 mod hosts;
 mod lookup;
 mod modules;
+mod power;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,7 @@ pub use builtin::{
     CLUSTER_ADMIN, DB_ADMIN, PUBLIC, ROOT_ROLE, ROOT_USER, SECURITY_ADMIN, USER_ADMIN,
 };
 pub(super) use builtin::{is_builtin, is_fixed};
+pub(super) use external::has_same_provider;
 pub(super) use hosts::is_pattern;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::roles::{actor, actor_mark};
@@ -31,7 +33,8 @@ use quorate_wire::{Failure, errors};
 
 use super::{keys, rows};
 use crate::types::{
-    AccountName, Caller, Granted, Group, Integration, Role, Token, User, View, ViewError,
+    AccountName, Caller, Feature, Granted, Group, Integration, Level, Role, Token, User, View,
+    ViewError,
 };
 
 /// Privileges that only a built-in role can give. With them, a caller could get all others.
@@ -58,10 +61,15 @@ pub struct Accounts {
     integrations: BTreeMap<u64, Integration>,
     groups: BTreeMap<u64, Group>,
     group_names: BTreeMap<String, u64>,
+    /// The integration that each group was mapped for, by the number of the group.
+    group_integrations: BTreeMap<u64, u64>,
     /// The values of `max_user_connections`, for the users that have one.
     connection_limits: BTreeMap<u64, u32>,
     /// The number that was given last. Numbers are never reused.
     newest: u64,
+    /// The level in force. Logins are checked again when the accounts change, and so also when the
+    /// level rises.
+    level: Level,
 }
 
 impl Default for Accounts {
@@ -78,8 +86,10 @@ impl Default for Accounts {
             integrations: BTreeMap::new(),
             groups: BTreeMap::new(),
             group_names: BTreeMap::new(),
+            group_integrations: BTreeMap::new(),
             connection_limits: BTreeMap::new(),
             newest: FIRST_NUMBER - 1,
+            level: Level::FIRST,
         };
         accounts.put_user(ROOT_USER, builtin::root());
         for (id, role) in builtin::roles() {
@@ -120,6 +130,8 @@ impl Accounts {
         for (id, group) in rows::map(view, keys::GROUPS, rows::number)? {
             accounts.set_group(id, group);
         }
+        accounts.group_integrations = rows::map(view, keys::GROUP_INTEGRATIONS, rows::number)?;
+        accounts.level = rows::find(view, &keys::LEVEL)?.unwrap_or_default();
         Ok(accounts)
     }
 
@@ -166,6 +178,14 @@ impl Accounts {
     /// Returns whether `root` has no password. Then every client that may connect may be `root`.
     pub fn is_open(&self) -> bool {
         self.users.get(&ROOT_USER).is_none_or(|root| root.verifier.is_empty())
+    }
+
+    /// Returns whether a user can log in only with a token or a certificate, because it has no
+    /// password. For `root`, see [`is_open`](Self::is_open).
+    pub fn refuses_passwords(&self, user: u64) -> bool {
+        user != ROOT_USER
+            && self.level.has(Feature::StrictPasswords)
+            && self.users.get(&user).is_none_or(|user| user.verifier.is_empty())
     }
 
     /// Returns the caller for a user with these active roles, or with the default ones if `active`
@@ -265,9 +285,9 @@ impl Accounts {
     }
 
     /// Returns whether the caller may continue as another user with `EXECUTE AS`. The privilege on
-    /// all users does not cover those with the role `root` or `cluster_admin`.
+    /// all users does not cover administrators.
     pub fn may_impersonate(&self, caller: &Caller, user: u64) -> bool {
-        let by_all = !self.is_protected(user);
+        let by_all = !self.is_protected(user) && !self.is_administrator(user);
         self.users.contains_key(&user)
             && self.has(caller, |Granted { impersonates, .. }| {
                 impersonates.contains(&user) || by_all && impersonates.contains(&ALL_USERS)
@@ -334,20 +354,6 @@ impl Accounts {
         user.or_else(|| self.roles.get(&id).map(|role| role.name.clone()))
     }
 
-    /// Returns whether a user has the role `root` or `cluster_admin`, directly or not. Only `root`
-    /// may log in as such a user or change its password, because a user administrator could
-    /// otherwise get every privilege.
-    pub(super) fn is_protected(&self, user: u64) -> bool {
-        let granted = self.users.get(&user).map(|user| user.granted.roles.as_slice());
-        self.give_power(granted.unwrap_or_default())
-    }
-
-    /// Returns whether one of these roles is `root` or `cluster_admin`, or inherits it.
-    pub(super) fn give_power(&self, roles: &[u64]) -> bool {
-        let all = self.with_inherited(roles.iter().copied());
-        all.contains(&ROOT_ROLE) || all.contains(&CLUSTER_ADMIN)
-    }
-
     /// Returns these roles with all that they inherit. Leaves out roles that do not exist.
     pub(super) fn with_inherited(&self, roles: impl IntoIterator<Item = u64>) -> BTreeSet<u64> {
         let (mut next, mut found) = (Vec::from_iter(roles), BTreeSet::new());
@@ -376,6 +382,11 @@ impl Accounts {
     /// Returns the number for the next new account.
     pub(super) fn next_number(&self) -> u64 {
         self.newest + 1
+    }
+
+    /// Records that the level has risen.
+    pub(super) fn set_level(&mut self, level: Level) {
+        self.level = level;
     }
 
     /// Records that a number was given.

@@ -314,7 +314,7 @@ impl Registry {
                     place,
                     target,
                     asked,
-                    "the rollback may lose stored values",
+                    "the rollback may lose stored values, or show them to more users",
                 );
             }
             BreakingApproval::Token(given) => Some(given),

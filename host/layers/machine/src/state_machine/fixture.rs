@@ -1,7 +1,7 @@
 //! Accounts for the tests of other layers.
 
 use super::accounts::Accounts;
-use crate::types::{AccountName, Granted, Group, Integration, Token, User, Verifier};
+use crate::types::{AccountName, Granted, Group, Integration, Level, Token, User, Verifier};
 
 impl Accounts {
     /// Adds a user with these roles, or replaces it.
@@ -33,6 +33,12 @@ impl Accounts {
     /// Gives an external group these roles and no others.
     pub fn with_group(mut self, id: u64, name: &str, roles: &[u64]) -> Self {
         self.set_group(id, Group { name: name.to_owned(), roles: roles.to_vec() });
+        self
+    }
+
+    /// Puts the rules of a level in force. Without this, those of the first one are.
+    pub fn at_level(mut self, level: Level) -> Self {
+        self.set_level(level);
         self
     }
 

@@ -2,8 +2,10 @@
 //!
 //! An answer is written with the writes of its command, so every frontend has both or neither.
 //! Later commands with a key remove old answers, because an idle cluster writes nothing. A client
-//! can also release answers itself: see `numbered`.
+//! can also release answers itself: see `numbered`. A key with a date never runs again, even
+//! after its answer is gone: see `horizon`.
 
+mod horizon;
 mod numbered;
 
 use bytes::Bytes;
@@ -11,7 +13,7 @@ use quorate_wire::{Codec, Failure, errors, versioned};
 
 use super::{MachineView, keys, rows};
 use crate::types::timekeeping::Timekeeping;
-use crate::types::{IdempotencyKey, Lsn, Outcome, Range, ViewError};
+use crate::types::{IdempotencyKey, Level, Lsn, Outcome, Range, ViewError};
 use crate::wasm::{EntryContext, Overlay};
 
 // These limits change outcomes, so they belong to level 7.
@@ -38,6 +40,7 @@ const NUMBERED_ANSWERS: u8 = 4;
 const CLIENTS: u8 = 5;
 const CLIENTS_BY_USER: u8 = 6;
 const CLIENTS_BY_AGE: u8 = 7;
+const HORIZONS: u8 = 8;
 
 /// The first answer to a request with a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,6 +61,11 @@ pub enum UsedKey {
     Answered(KeptAnswer),
     /// The key lies below the floor of its client, so the answer is gone.
     Released,
+    /// The key is so old that the state may have forgotten it.
+    Expired {
+        /// The latest date of the user's forgotten keys, in seconds since 1970.
+        horizon: u64,
+    },
 }
 
 /// A key or a client, as the two rows have it that order them by age.
@@ -106,7 +114,10 @@ impl Layout {
         {
             return Ok(Some(UsedKey::Answered(rows::unpack(&row, &value)?)));
         }
-        self.find_numbered(state, user, key)
+        if let Some(used) = self.find_numbered(state, user, key)? {
+            return Ok(Some(used));
+        }
+        Ok(self.horizon_over(state, user, &key.text)?.map(|horizon| UsedKey::Expired { horizon }))
     }
 
     fn used_bytes(&self, user: u64) -> Bytes {
@@ -169,13 +180,19 @@ pub(super) struct KeptAnswers<'a> {
     layout: Layout,
     overlay: &'a mut Overlay,
     context: &'a EntryContext,
+    level: Level,
     user_bytes_max: u64,
 }
 
 impl<'a> KeptAnswers<'a> {
-    pub fn new(module: &str, overlay: &'a mut Overlay, context: &'a EntryContext) -> Self {
+    pub fn new(
+        module: &str,
+        overlay: &'a mut Overlay,
+        context: &'a EntryContext,
+        level: Level,
+    ) -> Self {
         let layout = Layout(keys::idempotency(module));
-        Self { layout, overlay, context, user_bytes_max: USER_BYTES_MAX }
+        Self { layout, overlay, context, level, user_bytes_max: USER_BYTES_MAX }
     }
 
     /// Makes room for a key of the caller. Returns the refusal if the command must not run.
@@ -247,6 +264,7 @@ impl<'a> KeptAnswers<'a> {
     }
 
     fn forget(&mut self, record: &Record) -> Result<(), ViewError> {
+        self.raise_horizon(record.user, &record.key)?;
         self.overlay.delete(self.layout.answer(record.user, &record.key));
         self.layout.records(record).into_iter().for_each(|row| self.overlay.delete(row));
         self.give_back(record.user, record.bytes)
@@ -293,6 +311,7 @@ mod tests {
         overlay: Overlay,
         clock: Timekeeping,
         lsn: u64,
+        is_before_horizons: bool,
     }
 
     impl Keys {
@@ -312,7 +331,8 @@ mod tests {
             self.lsn += 1;
             let (lsn, caller) = (Lsn(self.lsn), Caller { id: user, ..Caller::NOBODY });
             let context = EntryContext { lsn, time_us, caller, ..EntryContext::default() };
-            let all = KeptAnswers::new("m", &mut self.overlay, &context);
+            let level = if self.is_before_horizons { Level::NINTH } else { Level::TENTH };
+            let all = KeptAnswers::new("m", &mut self.overlay, &context, level);
             let mut all = KeptAnswers { user_bytes_max: 3 * ROWS_BYTES, ..all };
             if let Some(refusal) = all.admit(&key, &self.clock).unwrap() {
                 return if errors::BUSY.is(&refusal) { "waits" } else { "repeats" };
@@ -432,6 +452,32 @@ mod tests {
         assert_eq!(sent, ["runs"; 2]);
         assert_eq!(keys.send_with(1, "d.0", Some(0), AGE_MIN_US), "waits");
         assert_eq!(keys.send_with(1, "d.0", Some(0), 2 * AGE_MIN_US), "runs");
+    }
+
+    #[test]
+    fn a_dated_key_that_was_forgotten_by_age_never_runs_again() {
+        for (is_before_horizons, expected) in [(false, "repeats"), (true, "runs")] {
+            for floor in [None, Some(0)] {
+                let mut keys = Keys { is_before_horizons, ..Keys::default() };
+                keys.send_with(1, "quorate-50-c.0", floor, 0);
+                keys.send(2, "a", 2 * AGE_US);
+                assert_eq!(keys.send(1, "quorate-50-c.0", 2 * AGE_US), expected);
+                assert_eq!(keys.send(1, "quorate-51-d.0", 2 * AGE_US), "runs");
+                assert_eq!(keys.send(2, "quorate-50-c.0", 2 * AGE_US), "runs");
+            }
+        }
+    }
+
+    #[test]
+    fn a_dated_key_that_was_forgotten_for_room_never_runs_again() {
+        let mut keys = Keys::default();
+        for key in ["quorate-9-c.0", "quorate-9-c.1"] {
+            assert_eq!(keys.send_with(1, key, Some(0), 0), "runs");
+        }
+        assert_eq!(keys.send_with(1, "quorate-9-c.2", Some(0), AGE_MIN_US), "runs");
+        assert_eq!(keys.send(1, "quorate-9-c.0", AGE_MIN_US), "repeats");
+        let row = [&b"\x0f\x01m\x08"[..], &1u64.to_be_bytes()].concat();
+        assert_eq!(keys.overlay.get(&row).unwrap().unwrap(), [9][..]);
     }
 
     #[test]

@@ -6,15 +6,15 @@
 //! command for the first job that is due (`cluster::jobs`). The command removes the job and calls
 //! the module.
 //!
-//! A job that would delete by age during a pause is *parked*: its first row moves aside, with its
-//! due time, until a [`review`] brings it back.
+//! During a pause, a job is *parked* if only the leap has made it due, or if it says that it would
+//! delete by age: its first row moves aside, with its due time, until a [`review`] brings it back.
 
 use bytes::Bytes;
 use quorate_wire::{Codec, codec};
 
 use super::keys;
 use super::rows;
-use crate::types::timekeeping::JobReview;
+use crate::types::timekeeping::{JobReview, Pause};
 use crate::types::{JobId, Lsn, Range, Scan, View, ViewError};
 use crate::wasm::{JobChange, Overlay};
 
@@ -60,19 +60,30 @@ impl Job {
     }
 }
 
-/// Applies the job changes that a call of a module requested at `lsn`.
+/// Applies the job changes that a call of a module requested at `lsn`. `pause_of` returns the pause
+/// that holds for the job with a key.
 pub fn change(
     overlay: &mut Overlay,
     module: &str,
     changes: Vec<JobChange>,
     lsn: Lsn,
     now_us: u64,
+    pause_of: impl Fn(&[u8]) -> Option<Pause>,
 ) -> Result<(), ViewError> {
     for change in changes {
         match change {
             JobChange::Delete(key) => remove(overlay, module, &key)?,
             JobChange::Put { key, due_us, payload } => {
                 remove(overlay, module, &key)?;
+                if let Some(pause) = pause_of(&key)
+                    && pause.is_by_earlier_time(due_us, now_us)
+                {
+                    // With an LSN before the leap, a reset of the clock keeps its due time.
+                    let id = JobId { due_us, since: Lsn(pause.since.0.saturating_sub(1)), key };
+                    park(overlay, module, Job { id, payload, failures: 0, error: None });
+                    continue;
+                }
+
                 // A job whose due time has passed runs after the jobs that were due before now.
                 let id = JobId { due_us: due_us.max(now_us), since: lsn, key };
                 put(overlay, module, &Job { id, payload, failures: 0, error: None });
@@ -176,4 +187,19 @@ pub fn list(view: &dyn View, module: &str, rows_max: usize) -> Result<Vec<Job>, 
     let range = Range { low: &low, high: &keys::end(&low), reverse: false };
     let page = view.scan(range, rows_max, usize::MAX)?;
     page.pairs.iter().map(|(key, row)| rows::unpack(key, row)).collect()
+}
+
+/// Works as [`list`], for the jobs that are parked.
+pub fn list_parked(view: &dyn View, module: &str, rows_max: usize) -> Result<Vec<Job>, ViewError> {
+    let low = keys::parked_jobs(module);
+    let range = Range { low: &low, high: &keys::end(&low), reverse: false };
+    let mut parked = Vec::new();
+    for (key, row) in &view.scan(range, rows_max, usize::MAX)?.pairs {
+        // The row of a job that was replaced or removed stays until the review.
+        let job: Job = rows::unpack(key, row)?;
+        if view.get(&keys::job_by_key(module, &job.id.key))?.is_some_and(|id| id == job.id.pack()) {
+            parked.push(job);
+        }
+    }
+    Ok(parked)
 }

@@ -47,6 +47,7 @@
 //! | `0b 05 id:8`                            | a security integration                         |
 //! | `0b 06 id:8`                            | an external group                              |
 //! | `0b 07 id:8`                            | the limit on the connections of a user         |
+//! | `0b 08 id:8`                            | the integration that a group was mapped for    |
 //! | `0c 00`                                 | LSN from which the change feed has no gaps     |
 //! | `0c 01 lsn:8 part:4`                    | the changes of an entry, for the change feed   |
 //! | `0c 02`                                 | the quarantine mark                            |
@@ -111,6 +112,7 @@ pub const MODULE_GRANTS: &[u8] = &[0x0b, 4];
 pub const INTEGRATIONS: &[u8] = &[0x0b, 5];
 pub const GROUPS: &[u8] = &[0x0b, 6];
 pub const CONNECTION_LIMITS: &[u8] = &[0x0b, 7];
+pub const GROUP_INTEGRATIONS: &[u8] = &[0x0b, 8];
 pub const CHANGES_BEGIN: Bytes = Bytes::from_static(&[0x0c, 0]);
 pub const CHANGES: &[u8] = &[0x0c, 1];
 pub const QUARANTINE: Bytes = Bytes::from_static(&[0x0c, 2]);
@@ -242,6 +244,11 @@ pub fn job(module: &str, id: &JobId) -> Bytes {
     join(&jobs(module), &[&id.due_us.to_be_bytes(), &id.since.0.to_be_bytes(), &id.key])
 }
 
+/// Returns the key prefix of a module's parked jobs.
+pub fn parked_jobs(module: &str) -> Bytes {
+    join(PARKED_JOBS, &[&jobs(module)[JOBS.len()..]])
+}
+
 pub fn parked_job(module: &str, id: &JobId) -> Bytes {
     join(PARKED_JOBS, &[&job(module, id)[JOBS.len()..]])
 }
@@ -278,6 +285,10 @@ pub fn integration(id: u64) -> Bytes {
 
 pub fn group(id: u64) -> Bytes {
     join(GROUPS, &[&id.to_be_bytes()])
+}
+
+pub fn group_integration(group: u64) -> Bytes {
+    join(GROUP_INTEGRATIONS, &[&group.to_be_bytes()])
 }
 
 pub fn connection_limit(user: u64) -> Bytes {

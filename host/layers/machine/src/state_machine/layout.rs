@@ -8,8 +8,10 @@
 //!
 //! Every activation passes [`Registry::review_rows`], whatever statement has ordered it. The result
 //! decides outcomes, so all limits and weights here belong to level 8, or to level 9 where a review
-//! is *strict*.
+//! is *strict*. From level 10 on, a review is also *cautious*: a doubt about stored values needs
+//! the token, and so does wider access.
 
+mod access;
 mod assumed;
 mod audit;
 mod chain;
@@ -56,7 +58,8 @@ pub struct RowChange {
 pub enum Weight {
     /// The version reads all stored values correctly, and needs no token.
     Harmless,
-    /// The host does not know the layout, and has seen no change of it.
+    /// The host does not know the layout, and has seen no change of it. A cautious review needs
+    /// evidence for that, such as equal fingerprints.
     NotChecked,
     /// Rows or jobs stay stored, but the version does not use them. It needs the token, except in a
     /// rollback.
@@ -67,6 +70,8 @@ pub enum Weight {
     Lost,
     /// The host has seen a change, and cannot tell its effect. The version needs the token.
     Unproven,
+    /// More users may read rows or make calls. The version needs the token.
+    Widened,
     /// The activation goes ahead if its migration rewrites every row.
     Pending,
     /// Some values could not be decoded. This weight stays only for rows that are not written yet.
@@ -98,7 +103,9 @@ impl Consent {
     pub fn lacks_token(self, weight: Weight) -> bool {
         match weight {
             Weight::Unused => self == Self::Nothing,
-            Weight::Dropped | Weight::Lost | Weight::Unproven => self != Self::Everything,
+            Weight::Dropped | Weight::Lost | Weight::Unproven | Weight::Widened => {
+                self != Self::Everything
+            }
             _ => false,
         }
     }
@@ -137,6 +144,7 @@ impl Review {
         let found = self.changes.iter().filter(move |change| consent.lacks_token(change.weight));
         found.map(|RowChange { weight, text }| match weight {
             Weight::Unproven => format!("not checked: {text}"),
+            Weight::Widened => format!("wider access: {text}"),
             _ => text.clone(),
         })
     }
@@ -191,8 +199,13 @@ impl Registry {
         let places = [&self.default, self.place(Some(name))];
         let own = |place: &&Place| place.active.as_ref().is_some_and(|it| it.name() == name);
         let serving = places.into_iter().find(own);
+        let is_cautious = self.level.has(Feature::CautiousSwaps);
+        let has_rows = self.schemas.contains_key(name);
+        let last = if is_cautious && has_rows { self.last_active(state, name)? } else { None };
+        let is_same_code = last.is_some_and(|last| last.manifest.digest == target.manifest.digest);
         let circumstances = Circumstances {
             is_strict: self.level.has(Feature::StrictLayouts),
+            is_cautious: is_cautious && has_rows && !is_same_code,
             is_migrated,
             is_served: serving.is_some(),
             is_under_way: places[1].paused.is_some()
@@ -200,7 +213,12 @@ impl Registry {
                     .is_some_and(|place| place.migration.is_some() && !place.builds_indexes()),
             follows_assumed_service: self.follows_assumed_service(state, name)?,
         };
-        Reviewer::new(&record, &version, Some(&rows), circumstances).run()
+        let mut review = Reviewer::new(&record, &version, Some(&rows), circumstances).run()?;
+
+        if let Some(last) = last {
+            review.changes.extend(access::widenings(last, target, &record));
+        }
+        Ok(review)
     }
 }
 
@@ -210,8 +228,9 @@ impl Review {
     pub fn way_back(&self, back: &Installed, schema: u32, level: Level) -> Result<Self, ViewError> {
         let Some(record) = &self.next else { return Ok(Self::default()) };
         let is_strict = level.has(Feature::StrictLayouts);
+        let is_cautious = level.has(Feature::CautiousSwaps);
         let circumstances =
-            Circumstances { is_strict, is_served: true, ..Circumstances::default() };
+            Circumstances { is_strict, is_cautious, is_served: true, ..Circumstances::default() };
         Reviewer::new(record, &Version::of(back, Some(schema)), None, circumstances).run()
     }
 }

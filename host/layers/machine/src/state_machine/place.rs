@@ -70,6 +70,12 @@ impl Active {
         &self.module.description().name
     }
 
+    /// Returns whether the module has an application's data: see
+    /// [`is_shipped`](crate::contract::is_shipped).
+    pub fn has_application_data(&self) -> bool {
+        !crate::contract::is_shipped(self.module.description(), self.module.api().is_some())
+    }
+
     /// Returns the place of the module.
     pub fn place(&self) -> Option<&str> {
         self.is_beside.then(|| self.name())

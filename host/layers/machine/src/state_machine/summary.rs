@@ -10,7 +10,7 @@ use crate::state_machine::changes::{self, Change};
 use crate::state_machine::mark::read_mark;
 use crate::state_machine::position::digest_at;
 use crate::state_machine::requests::RequestsRow;
-use crate::state_machine::{OpenError, Quarantine, keys, rows};
+use crate::state_machine::{Accounts, OpenError, Quarantine, keys, rows};
 use crate::storage::StateMark;
 use crate::types::{
     ClusterId, Frontend, Generation, LogId, Lsn, ModuleManifest, NodeId, Outcome, RequestId,
@@ -43,6 +43,14 @@ impl StateSummary {
         let frontends = rows::map(&*view, keys::FRONTENDS, rows::node).map_err(failed)?;
         let quarantine = Quarantine::load(&*view).map_err(failed)?;
         Ok(Self { log_id, digest, cluster, frontends, quarantine, view })
+    }
+
+    /// Returns whether `root` has no password.
+    ///
+    /// # Errors
+    /// Fails if the state cannot be read.
+    pub fn is_open(&self) -> Result<bool, ViewError> {
+        Ok(Accounts::load(&*self.view)?.is_open())
     }
 
     /// Returns the descriptions of all modules that were ever installed.

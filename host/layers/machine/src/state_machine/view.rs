@@ -216,6 +216,11 @@ impl MachineView {
         self.published.registry.join_nonces.get(&node).copied()
     }
 
+    /// Returns the hash of the token with which a frontend may join, until it has done so.
+    pub fn join_token_hash(&self, node: NodeId) -> Option<[u8; 32]> {
+        self.published.registry.join_tokens.get(&node).map(|token| token.sha256)
+    }
+
     /// Returns the migration of the default module's store, if one is under way.
     pub fn migration(&self) -> Option<&Migration> {
         self.published.registry.default.migration.as_ref()
@@ -238,6 +243,14 @@ impl MachineView {
     /// Fails if storage cannot be read.
     pub fn jobs(&self, active: &Active, rows_max: usize) -> Result<Vec<Job>, ViewError> {
         jobs::list(self.store(), active.name(), rows_max)
+    }
+
+    /// Works as [`jobs`](Self::jobs), for those that wait for the end of a pause.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn parked_jobs(&self, active: &Active, rows_max: usize) -> Result<Vec<Job>, ViewError> {
+        jobs::list_parked(self.store(), active.name(), rows_max)
     }
 
     /// Returns the level in force.

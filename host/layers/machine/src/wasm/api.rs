@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use quorate_wire::Api;
 use quorate_wire::api::{Field, Shape, TypeKind};
+use wasmparser::{Parser, Payload};
 
 use super::interfaces::Needs;
 use crate::types::Level;
@@ -17,17 +18,37 @@ const NAMES_MAX: usize = 256;
 const RESERVED: &str = "Quorate";
 /// The beginning of the interface by which one command serves several requests.
 const TURNS: &str = "quorate:turns/";
+/// The custom section in which a service in TypeScript has its declarations, as JSON.
+const SCRIPT_SECTION: &str = "quorate:description";
 
 impl Needs {
     /// Returns the needs of a module with an [`Api`].
     pub(crate) fn of_api(api: &Api) -> Self {
         let (level, release, interface) = match api.layout.as_ref().map(|it| &it.extension) {
+            _ if api.has_policies() => (Level::TENTH, "0.7.0", "a policy of a table or queue"),
             None => (Level::SEVENTH, "0.4.0", "an interface for applications"),
             Some(None) => (Level::EIGHTH, "0.5.0", "the layout of its store"),
             Some(Some(_)) => (Level::NINTH, "0.6.0", "the layout of its jobs, migrations or types"),
         };
         Self { level, release: release.to_owned(), interface: interface.to_owned() }
     }
+}
+
+/// Returns the names of the tables with a function `visible` in a service in TypeScript. The SDK of
+/// release 0.6.0 has them only in the section for its test harness.
+pub(super) fn visible_script_tables(component: &[u8]) -> BTreeSet<String> {
+    let mut payloads = Parser::new(0).parse_all(component).map_while(Result::ok);
+    let description = payloads.find_map(|payload| match payload {
+        Payload::CustomSection(section) if section.name() == SCRIPT_SECTION => {
+            serde_json::from_slice::<serde_json::Value>(section.data()).ok()
+        }
+        _ => None,
+    });
+
+    let description = description.unwrap_or_default();
+    let tables = description["tables"].as_array().into_iter().flatten();
+    let visible = tables.filter(|table| table["visible"].is_number());
+    visible.filter_map(|table| table["name"].as_str().map(str::to_owned)).collect()
 }
 
 /// Checks the interface of a module with these imports. The error is the reason why it cannot be

@@ -227,6 +227,7 @@ fn scan(
 pub(super) fn current(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Context,)> {
     asked(&cx, "current", |_| Vec::new());
     cx.data().note_caller();
+    cx.data().recorder.iter().for_each(|recorder| recorder.note_clock());
     let context = Context::from(&cx.data().context);
     let caller = &context.caller;
     let caller_bytes = caller.name.len() + size_of_val(&caller.roles[..]);

@@ -1,5 +1,6 @@
 //! Loads a component as a module: checks it, compiles it and reads its description.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -156,6 +157,8 @@ pub(super) struct Compiled {
     pub limiter: Arc<ReadLimiter>,
     /// True if the component imports the interface `space`.
     pub declares_room: bool,
+    /// The tables of a guarded service in TypeScript that have a function `visible`.
+    visible_script_tables: BTreeSet<String>,
     /// Idle instances on the read engine.
     pub idle: Idle,
 }
@@ -189,6 +192,17 @@ impl Module {
     /// Returns the interface that the module offers to applications, if it has one.
     pub fn api(&self) -> Option<&Arc<Api>> {
         self.api.as_ref()
+    }
+
+    /// Returns whether a relation is a table of a service that does not say who may read its rows.
+    pub fn is_unfiltered_table(&self, name: &str) -> bool {
+        let Some(api) = &self.api else { return false };
+        let is_filtered_by_script = matches!(
+            &self.code, Code::Component(compiled) if compiled.visible_script_tables.contains(name)
+        );
+        api.tables.iter().any(|table| table.name == name)
+            && !api.visible_tables.contains_key(name)
+            && !is_filtered_by_script
     }
 
     /// Returns the description as the log has it.
@@ -359,7 +373,13 @@ impl Module {
         let name = full_name(&description);
         let (idle, limiter) = (Idle::new(&limiter.idle, &name), Arc::clone(limiter));
         let declares_room = imports.iter().any(|name| name.starts_with(SPACE));
-        let compiled = Compiled { apply, read, limiter, declares_room, idle };
+        let visible_script_tables = if description.guarded && api.is_some() {
+            super::api::visible_script_tables(bytes)
+        } else {
+            BTreeSet::new()
+        };
+        let compiled =
+            Compiled { apply, read, limiter, declares_room, visible_script_tables, idle };
         let code = Code::Component(Box::new(compiled));
         Ok(Self { digest, description, api, packed: packed.into(), needs, name, code })
     }

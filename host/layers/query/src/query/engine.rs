@@ -90,6 +90,7 @@ fn open(
         let source = Source {
             relations: relations.clone(),
             relation: relation.clone(),
+            has_data: plan.has_data,
             guard: guard.clone(),
         };
         table::register(&connection, &rewrite::table_name(*index), source)?;

@@ -2,8 +2,9 @@
 //!
 //! Clients can call only the functions in these tables, even if SQLite has others. Functions on
 //! text count characters, not bytes. As in MySQL, some of them ignore case (`LOCATE`, `FIELD`,
-//! `STRCMP`) and others do not (`REPLACE`). To add a function, write it in the file of its family
-//! (`logic`, `number`, `session`, `text` or `time`) and list it in that file's table.
+//! `STRCMP`) and others do not (`REPLACE`). Each that does has a second form for a module's data,
+//! whose name ends in `by bytes`. To add a function, write it in the file of its family (`logic`,
+//! `number`, `session`, `text` or `time`) and list it in that file's table.
 
 mod logic;
 mod missing;
@@ -87,7 +88,31 @@ pub(super) enum Body {
     /// A function that can run for long, and therefore gets the limits of the query. The result is
     /// NULL if an argument is NULL.
     Guarded(fn(&Guard, &[Value]) -> Answer),
-    Regexp,
+    Regexp(Case),
+}
+
+/// The way in which a function compares letters.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Case {
+    Ignored,
+    Exact,
+}
+
+impl Case {
+    /// Returns a value as a text in which equal letters have equal bytes.
+    fn folded(self, value: &Value) -> String {
+        match self {
+            Self::Ignored => string(value).to_lowercase(),
+            Self::Exact => string(value),
+        }
+    }
+
+    fn are_equal(self, one: &str, other: &str) -> bool {
+        match self {
+            Self::Ignored => one.eq_ignore_ascii_case(other),
+            Self::Exact => one == other,
+        }
+    }
 }
 
 impl Function {
@@ -168,7 +193,7 @@ pub(super) fn register(connection: &Connection, name: &str, guard: &Arc<Guard>) 
                 | Body::Zoned(body) => body(&arguments),
                 Body::Shift(sign) => time::shift(sign, &arguments),
                 Body::Guarded(body) => body(&guard, &arguments),
-                Body::Regexp => return regexp(context, &guard, &arguments).map(Cell),
+                Body::Regexp(case) => return regexp(context, &guard, &arguments, case).map(Cell),
                 Body::Session(_) | Body::Native(_) => Ok(Value::Null),
             };
             answer.map(Cell).map_err(|failure| guard.stop(failure))
@@ -197,11 +222,16 @@ fn sleep(guard: &Guard, arguments: &[Value]) -> Answer {
 /// Returns whether a text contains a match of a pattern.
 ///
 /// SQLite keeps the compiled pattern as long as the pattern argument is the same for all rows.
-fn regexp(context: &Context<'_>, guard: &Arc<Guard>, arguments: &[Value]) -> Result<Value> {
+fn regexp(
+    context: &Context<'_>,
+    guard: &Arc<Guard>,
+    arguments: &[Value],
+    case: Case,
+) -> Result<Value> {
     let pattern = match context.get_aux::<Pattern>(PATTERN)? {
         Some(pattern) => pattern,
         None => {
-            let pattern = Pattern::new(&string(&arguments[PATTERN as usize]), guard);
+            let pattern = Pattern::new(&string(&arguments[PATTERN as usize]), case, guard);
             context.set_aux(PATTERN, pattern.map_err(|failure| guard.stop(failure))?)?
         }
     };

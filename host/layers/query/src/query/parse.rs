@@ -105,8 +105,10 @@ pub(super) fn query(sql: &str, pipes_concatenate: bool) -> Result<Parsed, Failur
 
 /// Returns a query with blanks in place of its comments, if one of them may begin with `--`. The
 /// parser takes `--` for two operators if no blank follows, but StarRocks always for a comment.
+/// A no-break space becomes a blank too, as in all other statements. The parser would take it for
+/// a letter.
 fn without_comments(sql: &str) -> Result<Cow<'_, str>, Failure> {
-    if !sql.contains("--") {
+    if !sql.contains("--") && !sql.contains(|c: char| c.is_whitespace() && !c.is_ascii()) {
         return Ok(Cow::Borrowed(sql));
     }
     let tokens = quorate_sql::tokens(sql).map_err(|error| failure::syntax(&error.reason))?;

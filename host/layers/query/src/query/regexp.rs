@@ -4,8 +4,8 @@
 //! steps through the search itself, because the search must stop when the query's deadline passes
 //! or the query is cancelled. The search time is linear in the text for every pattern.
 //!
-//! As with MySQL's default collation, matching ignores case. `.` matches line breaks. Back
-//! references, look-around and `\b` are refused. `(?-u:\b)` matches a boundary between ASCII words.
+//! `.` matches line breaks. Back references, look-around and `\b` are refused. `(?-u:\b)` matches a
+//! boundary between ASCII words.
 
 use std::sync::Arc;
 
@@ -16,6 +16,7 @@ use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::nfa::thompson;
 use regex_automata::util::syntax;
 
+use super::function::Case;
 use super::guard::Guard;
 
 /// The maximum length of a pattern in bytes. Longer patterns are refused.
@@ -50,12 +51,12 @@ impl Pattern {
     /// # Errors
     /// Returns 1139 if the pattern is malformed or too large, and 1041 or 1037 if the query or the
     /// frontend has not enough memory left.
-    pub(super) fn new(pattern: &str, guard: &Arc<Guard>) -> Result<Self, Failure> {
+    pub(super) fn new(pattern: &str, case: Case, guard: &Arc<Guard>) -> Result<Self, Failure> {
         if pattern.len() > PATTERN_BYTES_MAX {
             return Err(refused(&format!("longer than {PATTERN_BYTES_MAX} bytes")));
         }
         let syntax = syntax::Config::new()
-            .case_insensitive(true)
+            .case_insensitive(case == Case::Ignored)
             .dot_matches_new_line(true)
             .nest_limit(NESTING_MAX);
         let program = thompson::Config::new().nfa_size_limit(Some(PROGRAM_BYTES_MAX));
@@ -117,7 +118,8 @@ mod tests {
     use crate::types::Cancel;
 
     fn compiled(pattern: &str) -> Result<Pattern, Failure> {
-        Pattern::new(pattern, &Arc::new(Guard::new(&Limits::default(), &Cancel::default())))
+        let guard = Arc::new(Guard::new(&Limits::default(), &Cancel::default()));
+        Pattern::new(pattern, Case::Ignored, &guard)
     }
 
     #[test]
@@ -189,13 +191,13 @@ mod tests {
     fn a_search_ends_when_the_query_does() {
         let cancel = Cancel::default();
         let guard = Arc::new(Guard::new(&Limits::default(), &cancel));
-        let pattern = Pattern::new("(a?){500}(a?){500}b", &guard).unwrap();
+        let pattern = Pattern::new("(a?){500}(a?){500}b", Case::Ignored, &guard).unwrap();
         cancel.cancel();
         assert_eq!(pattern.is_match("a").unwrap_err().code, 1317);
         let deadline = Instant::now() + Duration::from_millis(100);
         let limits = Limits { deadline, ..Limits::default() };
         let guard = Arc::new(Guard::new(&limits, &Cancel::default()));
-        let pattern = Pattern::new("[ab]*a[ab]{200}c", &guard).unwrap();
+        let pattern = Pattern::new("[ab]*a[ab]{200}c", Case::Ignored, &guard).unwrap();
         // In a random text, almost every letter leads to a new state, which takes microseconds to
         // build.
         let mut number = 1_u32;
@@ -212,9 +214,9 @@ mod tests {
     fn the_memory_of_a_pattern_is_charged_while_it_lives() {
         let limits = Limits { memory_bytes: 2 * STATES_BYTES_MAX - 1, ..Limits::default() };
         let guard = Arc::new(Guard::new(&limits, &Cancel::default()));
-        let first = Pattern::new("a", &guard).unwrap();
-        assert_eq!(Pattern::new("b", &guard).err().unwrap().code, 1041);
+        let first = Pattern::new("a", Case::Ignored, &guard).unwrap();
+        assert_eq!(Pattern::new("b", Case::Ignored, &guard).err().unwrap().code, 1041);
         drop(first);
-        assert!(Pattern::new("b", &guard).is_ok());
+        assert!(Pattern::new("b", Case::Ignored, &guard).is_ok());
     }
 }

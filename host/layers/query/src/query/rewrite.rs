@@ -7,6 +7,7 @@
 //! error that names it.
 
 mod cast;
+mod collation;
 mod expression;
 mod having;
 mod name;
@@ -38,6 +39,10 @@ const LABEL_MAX: usize = 256;
 /// digits. SQLite allows only 32,766 parameters.
 const PARAMETERS_MAX: usize = 1000;
 
+/// The clauses that lock rows, for the error.
+const ROW_LOCKS: &str = "FOR UPDATE or FOR SHARE on a module's table (no row can be locked; let \
+                         one command read and change the rows)";
+
 /// A query that is ready to run on SQLite.
 pub(super) struct Plan {
     /// The rewritten statement.
@@ -47,6 +52,8 @@ pub(super) struct Plan {
     /// The relations that the query reads, by their position in [`Tables`]. Each is a table named
     /// by [`table_name`].
     pub(super) tables: BTreeMap<usize, Relation>,
+    /// True if the query reads a module's data, and so compares text by bytes.
+    pub(super) has_data: bool,
     /// The functions that the query calls, by their names in [`super::function`].
     pub(super) functions: BTreeSet<&'static str>,
     /// The separators of `GROUP_CONCAT`. Each needs its own aggregate function, named by
@@ -82,6 +89,7 @@ pub(super) fn plan(
             sql: String::new(),
             parameters: Vec::new(),
             tables: BTreeMap::new(),
+            has_data: tables.has_data(),
             functions: BTreeSet::new(),
             separators: Vec::new(),
             outputs,
@@ -208,6 +216,8 @@ impl VisitorMut for Rewriter<'_> {
         set::flatten(query)?;
         let tables = query.with.iter().flat_map(|with| &with.cte_tables);
         self.common.push(tables.map(|table| table.alias.name.value.clone()).collect());
+        // Tools send such clauses for system tables, and rely on no lock there.
+        absent(self.plan.has_data && !query.locks.is_empty(), ROW_LOCKS)?;
         query.locks.clear();
         absent(query.fetch.is_some(), "FETCH")?;
         let foreign = query.for_clause.is_some() || query.settings.is_some();

@@ -26,7 +26,7 @@ use rusqlite::{Connection, Result};
 
 use self::repeats::Repeats;
 use super::guard::Guard;
-use super::{HOST_DATABASE, Page, Relations, failure, rewrite};
+use super::{HOST_DATABASE, Page, Relations, TextKind, failure, rewrite};
 
 /// The maximum size of a kept scan, in bytes. Larger scans are fetched again.
 const KEPT_BYTES: usize = 8 << 20;
@@ -48,7 +48,21 @@ const UNINDEXED: [(&str, &str, &str); 2] =
 pub(super) struct Source {
     pub(super) relations: Arc<dyn Relations>,
     pub(super) relation: Relation,
+    /// See [`Plan::has_data`](rewrite::Plan::has_data).
+    pub(super) has_data: bool,
     pub(super) guard: Arc<Guard>,
+}
+
+impl Source {
+    /// Returns whether a column of texts has the collation `NOCASE`. SQLite takes the collation of
+    /// the left side of a join or a `UNION`, so a system table must not bring it along.
+    fn ignores_case(&self, column: usize) -> bool {
+        match self.relations.text_kind(&self.relation, column) {
+            TextKind::Name => !self.has_data,
+            TextKind::Data => false,
+            TextKind::Uuid => true,
+        }
+    }
 }
 
 /// Registers `source` in `connection` as the table `name`.
@@ -163,7 +177,7 @@ unsafe impl VTab for Table {
         _arguments: &[&str],
     ) -> Result<(Cow<'static, CStr>, Self)> {
         let source = aux.expect("every table is registered with its source").0.clone();
-        let declaration = CString::new(declaration(&source.relation))?;
+        let declaration = CString::new(declaration(&source))?;
         let table = Self { base: sqlite3_vtab::default(), source, kept: Arc::default() };
         Ok((Cow::Owned(declaration), table))
     }
@@ -240,17 +254,16 @@ unsafe impl VTab for Table {
 
 /// Returns the declaration of the table for SQLite. Type affinities make SQLite compare different
 /// types as MySQL does. The collations are described in `query`.
-fn declaration(relation: &Relation) -> String {
-    let columns: Vec<String> = relation
-        .columns
-        .iter()
-        .map(|column| {
+fn declaration(source: &Source) -> String {
+    let columns: Vec<String> = (source.relation.columns.iter().enumerate())
+        .map(|(index, column)| {
             let affinity = match column.column_type {
                 ColumnType::Int | ColumnType::UInt => "INTEGER",
                 ColumnType::Double => "REAL",
                 ColumnType::Decimal => "NUMERIC",
-                ColumnType::Text => "TEXT COLLATE NOCASE",
-                ColumnType::Bytes
+                ColumnType::Text if source.ignores_case(index) => "TEXT COLLATE NOCASE",
+                ColumnType::Text
+                | ColumnType::Bytes
                 | ColumnType::Date
                 | ColumnType::DateTime
                 | ColumnType::Json
@@ -263,7 +276,8 @@ fn declaration(relation: &Relation) -> String {
 }
 
 /// Returns the sign of a comparison that a scan can use, or `None` for others. Bounds on text are
-/// left to SQLite, which orders text without regard to case. Relations order it by bytes.
+/// left to SQLite, which may order text without regard to case. For an equality, a relation returns
+/// each spelling of the text, and SQLite keeps those that the collation allows.
 fn sign(operator: &IndexConstraintOp, column_type: ColumnType) -> Option<&'static str> {
     use IndexConstraintOp as Op;
     match operator {
@@ -373,7 +387,7 @@ impl Scan {
     /// holds all previous pages. Pages that were read are dropped once a scan exceeds
     /// [`KEPT_BYTES`].
     fn fetch(&mut self, cursor: Option<&[u8]>, whole: bool) -> Result<()> {
-        let Source { relations, relation, guard } = &*self.source;
+        let Source { relations, relation, guard, .. } = &*self.source;
         let stop = |failure| guard.stop(failure);
         guard.check().map_err(stop)?;
         let known = match cursor {

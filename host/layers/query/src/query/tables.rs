@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use quorate_wire::{DEFAULT_CATALOG, Failure, Place, Relation, RelationName};
 use sqlparser::ast::{ObjectName, Query, visit_relations};
 
-use super::{HOST_DATABASE, Relations, Scope, failure};
+use super::{HOST_DATABASE, Relations, Scope, TextKind, failure};
 
 /// The maximum number of relations in one statement.
 pub(super) const TABLES_MAX: usize = 256;
@@ -13,6 +13,8 @@ pub(super) const TABLES_MAX: usize = 256;
 /// The relations that a statement names.
 pub(super) struct Tables {
     found: Vec<Found>,
+    /// The columns of all relations, each with the meaning of its texts.
+    columns: Vec<(String, TextKind)>,
 }
 
 struct Found {
@@ -50,7 +52,26 @@ impl Tables {
             return Err(failure::tables(TABLES_MAX));
         }
         let look_up = |name: RelationName| Found { relation: find(relations, &name), name };
-        Ok(Self { found: names.into_iter().map(look_up).collect() })
+        let found: Vec<_> = names.into_iter().map(look_up).collect();
+
+        let mut columns = Vec::new();
+        for relation in found.iter().filter_map(|found| found.relation.as_ref().ok()) {
+            for (index, column) in relation.columns.iter().enumerate() {
+                columns.push((column.name.clone(), relations.text_kind(relation, index)));
+            }
+        }
+        Ok(Self { found, columns })
+    }
+
+    /// Returns whether the statement reads a module's data, and not only system tables.
+    pub(super) fn has_data(&self) -> bool {
+        self.columns.iter().any(|(_, kind)| *kind != TextKind::Name)
+    }
+
+    /// Returns whether only system tables have a column with this name.
+    pub(super) fn is_system_column(&self, name: &str) -> bool {
+        let mut named = self.columns.iter().filter(|(own, _)| own.eq_ignore_ascii_case(name));
+        named.clone().next().is_some() && named.all(|(_, kind)| *kind == TextKind::Name)
     }
 
     /// Returns the relation for `[[catalog.]database.]table`, and its position.

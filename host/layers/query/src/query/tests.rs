@@ -4,6 +4,7 @@
 
 mod bounds;
 mod clients;
+mod collation;
 mod definitions;
 mod dialect;
 mod long;
@@ -84,6 +85,14 @@ impl Relations for Fake {
 
     fn descending_cursor(&self, _: &Relation) -> Option<&'static [u8]> {
         Some(b"end")
+    }
+
+    fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {
+        match (relation.name.schema.as_str(), relation.columns[column].name.as_str()) {
+            ("bank", "id") => TextKind::Uuid,
+            ("bank", _) => TextKind::Data,
+            _ => TextKind::Name,
+        }
     }
 }
 
@@ -208,6 +217,7 @@ fn fake() -> Arc<Fake> {
         relations.push(Relation { name: RelationName::new(schema, name), columns });
     }
     add_relations_of_the_lake(&mut rows, &mut relations);
+    collation::add_accounts(&mut rows, &mut relations);
     Arc::new(Fake { relations, rows, scans: Mutex::default(), pages: Mutex::default() })
 }
 

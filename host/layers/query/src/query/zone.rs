@@ -181,6 +181,10 @@ impl Relations for LocalTimes {
     fn descending_cursor(&self, relation: &Relation) -> Option<&'static [u8]> {
         self.relations.descending_cursor(relation)
     }
+
+    fn text_kind(&self, relation: &Relation, column: usize) -> super::TextKind {
+        self.relations.text_kind(relation, column)
+    }
 }
 
 #[cfg(test)]

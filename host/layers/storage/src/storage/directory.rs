@@ -8,10 +8,11 @@
 //! members     the cluster's frontends when this one joined; used until the state contains them
 //! fence       last durable log entry and vote; shows whether the log has lost data. Created before
 //!             `identity`, which is refused if both log and fence are gone
-//! host, disputed, resting, obsolete   notes for the next start (`notes.rs`); may be absent
+//! host, disputed, resting, obsolete, closed   notes for the next start (`notes.rs`); may be absent
 //! applying    the command that was running when a process ended, so that a start can avoid it
 //! former-<n>/ the data of an earlier identity, kept for inspection
 //! ballast     reserved space, released when the disk is almost full; may be absent
+//! secrets/    the CA, the join secret and the first password of root; in no snapshot or backup
 //! log/        the log database
 //! state/      the state databases, and a file with the number of the one in use
 //! snapshots/  complete snapshots, and a snapshot that is being received
@@ -53,6 +54,7 @@ pub use owner::{Handover, create_folder, open_log};
 
 use super::log::{has_database, open_fence};
 use super::sync_directory;
+use crate::config::SECRETS_FOLDER;
 use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
 
 /// The format version that this version of Quorate writes and reads. The next one must be 3.
@@ -76,8 +78,18 @@ const MODE: u32 = 0o700;
 const OTHERS: u32 = 0o007;
 
 /// All files that a data directory may contain before its frontend has founded or joined a cluster.
-const FILES_BEFORE_IDENTITY: [&str; 8] =
-    ["format", "entrant", "entrant.new", "members", "members.new", "fence", "identity.new", "lock"];
+const FILES_BEFORE_IDENTITY: [&str; 10] = [
+    "format",
+    "entrant",
+    "entrant.new",
+    "members",
+    "members.new",
+    "closed",
+    "closed.new",
+    "fence",
+    "identity.new",
+    "lock",
+];
 
 /// Identifies the frontend that a data directory belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -197,6 +209,7 @@ impl DataDirectory {
             return;
         }
         // Best effort. `remove_dir` removes only empty folders.
+        let _ = fs::remove_dir_all(self.path.join(SECRETS_FOLDER));
         for file in FILES_BEFORE_IDENTITY {
             let _ = fs::remove_file(self.path.join(file));
         }

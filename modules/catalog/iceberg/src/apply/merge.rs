@@ -25,6 +25,7 @@ use crate::shared::draft::Draft;
 use crate::shared::grants::{self, ALL, Securable};
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
 use crate::shared::model::Stamp;
+use crate::state::branches::reverted::{self, ChangeSource};
 use crate::state::branches::{BRANCHES, Branch};
 use crate::state::command::{Action, Swap, Target};
 use crate::state::holds::Observed;
@@ -188,7 +189,10 @@ impl Change<'_> {
             self.verdicts.get_mut().is_merge = true;
             let tag = self.keep_before(warehouse.id)?;
             match command {
-                Some(command) => self.edit_undoably(warehouse.id, edits, Mode::Whole, command)?,
+                Some(command) => {
+                    let source = &ChangeSource::Merge { branch: merge.name };
+                    self.edit_undoably(warehouse.id, edits, Mode::Whole, command, source)?;
+                }
                 None => self.edit(warehouse.id, edits, Mode::Whole)?,
             }
             before = Some((self.tell_merge(&branch, generation)?, tag));
@@ -249,6 +253,8 @@ impl Change<'_> {
     ) -> Result<Option<(String, Option<String>)>, Refusal> {
         let branch = merge.branch(self.store)?;
         check_right(&self.access(), &branch)?;
+        // The lock lets a restore of other tables pass, also after the last part of the plan.
+        reverted::check(self.store, &branch)?;
 
         let mut before = None;
         if has_changes {

@@ -29,6 +29,7 @@ use crate::shared::changes;
 use crate::shared::draft::Draft;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, tag};
 use crate::shared::model::Stamp;
+use crate::state::branches::reverted::ChangeSource;
 use crate::state::holds::Observed;
 use crate::state::keys::DROPPED_PLACES;
 use crate::state::merge::MERGES;
@@ -40,6 +41,7 @@ use crate::state::publication::{
     BATCHES, Lock, PUBLICATIONS, Publication, PublicationBatch, PublicationEdit,
 };
 use crate::state::restore::footprints::CommandId;
+use crate::state::restore::large::Large;
 use crate::state::webhooks::parts::{self, WHOLES};
 
 pub(super) mod edits;
@@ -225,18 +227,28 @@ impl Change<'_> {
             let at @ Stamp { lsn, time_us } = lock.visible.expect("the publication is visible");
             let caller = publication.caller();
             let context = Context { lsn, time_us, caller, ..self.context.clone() };
+            let source = &match MERGES.get(self.store, &lock.number) {
+                Some(merge) => ChangeSource::Merge { branch: merge.name },
+                None => ChangeSource::Restore { moment: Large::of(&publication).restore.at.lsn },
+            };
             let next_id = self.swap_next_id(first_id);
             changes::listed_at(self.store, self.stamp, |store| {
                 let recorder = &mut Recorder::new(store, at);
                 let mut change = Change::new(&context, recorder, self.seen);
-                change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
+                change.verdicts.get_mut().is_merge = matches!(source, ChangeSource::Merge { .. });
                 let first = parts::begin(change.store);
 
                 // Release 0.5.0 wrote no footprints. If that release has settled the first batch,
                 // write none for the later batches either, or an undo would take back only those.
                 let command = CommandId { lsn, number: lock.number };
                 if publication.settled == 0 || command.has_footprints(change.store) {
-                    change.edit_undoably(lock.warehouse, edits, Mode::Unchecked, command)?;
+                    change.edit_undoably(
+                        lock.warehouse,
+                        edits,
+                        Mode::Unchecked,
+                        command,
+                        source,
+                    )?;
                 } else {
                     change.edit(lock.warehouse, edits, Mode::Unchecked)?;
                 }

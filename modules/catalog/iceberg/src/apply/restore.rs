@@ -25,6 +25,7 @@ use super::{Change, Event};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
+use crate::state::branches::reverted::ChangeSource;
 use crate::state::command::{Action, Client, Command};
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::Warehouse;
@@ -172,7 +173,8 @@ impl Change<'_> {
         // One log entry can have several restores and merges. This id tells an undo which of them
         // to take back.
         let command = CommandId::next(self.store, self.stamp.lsn);
-        self.edit_undoably(warehouse.id, edits::all(&plan, swaps), Mode::Whole, command)?;
+        let source = &ChangeSource::Restore { moment: restore.at.lsn };
+        self.edit_undoably(warehouse.id, edits::all(&plan, swaps), Mode::Whole, command, source)?;
 
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));

@@ -109,6 +109,9 @@ impl<'a> Check<'a> {
             tag::FOOTPRINTS => {
                 decoded_key::<(u64, u64, u64)>(key).and(decoded::<Footprint>(value)).map(drop)
             }
+            tag::MERGED_OBJECTS => {
+                decoded_key::<(u64, u64)>(key).and(decoded::<u64>(value)).map(drop)
+            }
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }

@@ -21,7 +21,6 @@ use quorate_guest::{
     ColumnType, Failure, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Value,
     errors,
 };
-use quorate_sql::SystemPrivilege;
 
 use super::maintenance::relations::{cleaned, cleans_catalog};
 use crate::format::branches::root;
@@ -35,6 +34,7 @@ use crate::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
 };
+use crate::state::maintenance::leases::check_worker;
 use crate::state::model::{Dropped, Object, Warehouse};
 use crate::state::moments::{HELD, Held};
 use crate::state::owners::{Folder, Holder, Owner, Role, migration};
@@ -122,8 +122,8 @@ pub fn describe() -> impl Iterator<Item = Relation> {
 /// Returns one page of a relation.
 ///
 /// # Errors
-/// Fails if there is no such relation, or if the caller neither may do everything with the objects
-/// of the catalog nor has the privilege `OPERATE`. Fails while the index of folders is built.
+/// Fails if there is no such relation, or if the caller may not work on maintenance. Fails while
+/// the index of folders is built.
 pub fn scan(
     access: &Access<'_>,
     name: &str,
@@ -134,9 +134,7 @@ pub fn scan(
         || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{DATABASE}.{name}'"));
     let (.., page) = found.ok_or_else(unknown)?;
 
-    if !access.is_full() {
-        access.check_system(SystemPrivilege::Operate)?;
-    }
+    check_worker(access)?;
 
     // `warehouse_folders` and `warehouse_ages` need a complete index of owners. If a migration is
     // still building that index, the migration is finished here on a draft, which stores nothing.

@@ -99,12 +99,20 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
 
     // The imagined append has no files, so a rule that needs their statistics cannot be tried.
     let is_on = |rule: &FullRule| rule.value_for(&switches, &definition.properties).is_some();
-    // `STATISTICS` gives attached rules the statistics of new rows. `ROWS` and `NOT_NULL` are
-    // checks of rows; they are *strict* if an unknown verdict refuses the change.
+    // `STATISTICS` gives attached rules the statistics of new rows.
     let reads_rows = judge.has_rules && is_on(&rows::STATISTICS);
-    let is_strict = rows::is_strict(&switches, &definition.properties);
-    if reads_rows || is_strict && [rows::ROWS, rows::NOT_NULL].iter().any(is_on) {
+    let refuses_unknown = rows::refuses_unknown(&switches, &definition.properties);
+    let has_default = switches.value(&definition.properties, rows::UNKNOWN.property).is_none();
+    if reads_rows || refuses_unknown && !has_default {
         add("not checked", "its rules depend on the statistics in the files of a real append");
+    }
+
+    // Nobody has chosen the refusal of unknown results for these tables.
+    let cure = "To let them pass as before 0.7.0, set rule.unknown-rows to warn";
+    if has_default && refuses_unknown {
+        add("not checked", &format!("its row checks refuse rows with an unknown result. {cure}"));
+    } else if has_default && definition.properties.contains_key(rows::ENCRYPTION_KEY) {
+        add("not checked", &format!("encrypted manifests stop merges and some deletes. {cure}"));
     }
 
     for objection in objections {

@@ -424,11 +424,11 @@ impl<'r> Committing<'r> {
         // collects findings, which the commit rules judge when the command is applied.
         meaning::check_defaults(old, table)?;
         let change = self.row_change(old, table, &lists);
-        let warnings = match table.format_version {
+        let mut warnings = match table.format_version {
             ..3 => Vec::new(),
             _ => vectors::check(self.scope, &change, self.commit)?,
         };
-        stray_deletes::check(self.scope, &change, self.commit)?;
+        warnings.extend(stray_deletes::check(self.scope, &change, self.commit)?);
         let findings = self.scope.check_rows(&change)?;
 
         // `copy_deletes` protects new delete files from the main catalog's removal of orphans.

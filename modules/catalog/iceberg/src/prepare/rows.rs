@@ -28,7 +28,7 @@ use crate::state::keys::{self, NAMESPACES};
 use crate::state::model::{Object, Properties, Warehouse};
 use crate::state::rules::Switches;
 use crate::state::rules::provenance::was_logged_here;
-use crate::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
+use crate::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid, is_strict};
 
 mod inspection;
 pub(super) mod manifest_reader;
@@ -41,6 +41,9 @@ const STATISTICS_BYTES_MAX: usize = 64 << 10;
 /// The reason for the unknown verdict after a change of the name mapping.
 const REMAPPED: &str =
     "the new name mapping may give stored rows other values. Only add names to it";
+
+/// The reason why the files of a snapshot without a plain manifest list cannot be checked.
+pub(super) const UNLISTED: &str = "a snapshot is encrypted, or has no manifest list";
 
 /// The change of a table's document.
 pub(super) struct RowChange<'a> {
@@ -77,6 +80,30 @@ impl Halt {
 }
 
 impl Scope<'_> {
+    /// Decides on a snapshot that could not be checked for a `fault`, because a manifest list or a
+    /// manifest cannot be read. Returns the warning if `rule.unknown-rows` lets the snapshot pass.
+    ///
+    /// # Errors
+    /// Refuses with status 503, because the store may give the file later.
+    pub(super) fn pass_unchecked(
+        &self,
+        change: &RowChange<'_>,
+        (snapshot, fault): (i64, &str),
+        why: &str,
+    ) -> Result<String, Halt> {
+        let namespace = NAMESPACES.get(self.store, &change.namespace);
+        let switches = Switches::of(self.store, change.warehouse, namespace);
+        let text = format!("Snapshot {snapshot} was not checked for {fault}: {why}");
+        if !is_strict(&switches, &change.old.unwrap_or(change.new).properties) {
+            return Ok(text);
+        }
+        let message = format!(
+            "{text}. Nothing was changed. Send the same request again. If the file stays \
+             unreadable, the table's property rule.unknown-rows = warn lets the commit pass"
+        );
+        Err(Halt::Refused(Refusal::new(Reason::Busy, message)))
+    }
+
     /// Checks the rows of a change. Reads no file unless a rule about rows is on.
     ///
     /// # Errors

@@ -44,7 +44,7 @@ use crate::state::maintenance::settings::Settings;
 use crate::state::model::{Kind, Object, Warehouse};
 use crate::state::moments::newest;
 use crate::state::rules::Switches;
-use crate::state::rules::rows::RULES;
+use crate::state::rules::rows::{NOT_NULL, ROWS, STATISTICS};
 
 mod counts;
 mod files;
@@ -180,8 +180,8 @@ impl TableMerge<'_> {
         properties
             .extend(present.into_iter().flat_map(|it| keys::definition(store, it).properties));
         let switches = Switches::of(store, self.warehouse, NAMESPACES.get(store, &namespace));
-        // `RULES` are the rules about rows.
-        let is_checked = RULES.iter().any(|rule| rule.value_for(&switches, &properties).is_some());
+        let rules = [ROWS, NOT_NULL, STATISTICS];
+        let is_checked = rules.iter().any(|rule| rule.value_for(&switches, &properties).is_some());
 
         // Manifests of both sides are read if a rule checks rows, or if the lake has changed the
         // table, which may take a replay.

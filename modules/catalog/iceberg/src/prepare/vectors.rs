@@ -16,8 +16,8 @@ use quorate_avro::manifests::File;
 
 use super::Scope;
 use super::appends::Halt;
-use super::rows::RowChange;
 use super::rows::manifest_reader::{ManifestReader, file_name};
+use super::rows::{RowChange, UNLISTED};
 use crate::format::appends::name_of;
 use crate::format::metadata::Commit;
 use crate::format::metadata::summary_extension::Deletes;
@@ -26,13 +26,16 @@ use crate::format::refusal::{Reason, Refusal};
 /// The endings of delete files of format 2, several of which may name one data file.
 const OTHER_FORMATS: [&str; 3] = [".parquet", ".orc", ".avro"];
 
+/// The fault that this check finds, for messages.
+const FAULT: &str = "lost deletion vectors";
+
 /// The reason why a comparison ends without a result.
 enum ComparisonInterruption {
     Halted(Halt),
     Unreadable(String),
 }
 
-/// Checks the snapshots of a commit. Returns a warning for each one that cannot be checked.
+/// Checks the snapshots of a commit. Returns a warning for each one that passes unchecked.
 pub(super) fn check(
     scope: &Scope<'_>,
     change: &RowChange<'_>,
@@ -50,16 +53,17 @@ pub(super) fn check(
         let Some(parent) = facts.parent() else { continue };
         let Some(parent) = table.snapshot(parent)? else { continue };
         // A parent without position deletes has no vector to lose.
-        if parent.facts().is_ok_and(|facts| Deletes::of(&facts).positions == Some(0)) {
+        let positions = parent.facts().ok().and_then(|facts| Deletes::of(&facts).positions);
+        if positions == Some(0) {
             continue;
         }
-        let Some((old, new)) = parent.list().zip(list) else { continue };
+        let Some((old, new)) = parent.list().zip(list) else {
+            warnings.push(scope.pass_unchecked(change, (id, FAULT), UNLISTED)?);
+            continue;
+        };
 
-        match revived(
-            manifest_reader.get_or_insert_with(|| ManifestReader::new(scope, change)),
-            &old,
-            &new,
-        ) {
+        let reader = manifest_reader.get_or_insert_with(|| ManifestReader::new(scope, change));
+        match revived(reader, &old, &new) {
             Ok(None) => {}
             Ok(Some(file)) => {
                 let message = format!(
@@ -70,10 +74,15 @@ pub(super) fn check(
                 return Err(Halt::Refused(Refusal::new(Reason::Argument, message)));
             }
             Err(ComparisonInterruption::Halted(halt)) => return Err(halt),
+            // Scripts commit snapshots without counts, and with lists that they never write. Such a
+            // table has no rows that could come back.
+            Err(ComparisonInterruption::Unreadable(why))
+                if positions.is_none() && !reader.has_decoded =>
+            {
+                warnings.push(format!("Snapshot {id} was not checked for {FAULT}: {why}"));
+            }
             Err(ComparisonInterruption::Unreadable(why)) => {
-                warnings.push(format!(
-                    "Snapshot {id} was not checked for lost deletion vectors: {why}"
-                ));
+                warnings.push(scope.pass_unchecked(change, (id, FAULT), &why)?);
             }
         }
     }
@@ -87,8 +96,10 @@ fn revived(
     new: &String,
 ) -> Result<Option<String>, ComparisonInterruption> {
     manifest_reader.fetch([(old, None), (new, None)]).map_err(ComparisonInterruption::Halted)?;
-    let before = manifest_reader.names(old).map_err(ComparisonInterruption::Unreadable)?;
-    let after = manifest_reader.names(new).map_err(ComparisonInterruption::Unreadable)?;
+    // Both lists are decoded first, so that `has_decoded` tells whether one of them exists.
+    let [before, after] = [old, new].map(|list| manifest_reader.names(list));
+    let before = before.map_err(ComparisonInterruption::Unreadable)?;
+    let after = after.map_err(ComparisonInterruption::Unreadable)?;
     let is_gone = |manifest: &Entry| !after.contains(&name_of(&manifest.path));
     let is_new = |manifest: &Entry| !before.contains(&name_of(&manifest.path));
 

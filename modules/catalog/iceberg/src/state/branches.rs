@@ -37,6 +37,7 @@ pub use crate::state::records::branches::{
 pub mod command;
 mod documents;
 pub mod layer;
+pub mod reverted;
 mod rights;
 mod store;
 

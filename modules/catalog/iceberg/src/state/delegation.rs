@@ -30,7 +30,7 @@ use quorate_sql::ObjectPrivilege;
 use super::client_settings::PATH_STYLE;
 use super::holds::UNREGISTERED;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
-use super::model::{Kind, Object, Place, Warehouse};
+use super::model::{Kind, Object, Place, Properties, Warehouse};
 use super::owners::{self, Holder, Part};
 use super::rules::{Switches, merge_only};
 use super::{branches, creators};
@@ -90,17 +90,24 @@ impl Ways {
 
     /// Returns the ways that a catalog has switched on, and that its kind of storage supports.
     pub fn offered(Warehouse { properties, location, .. }: &Warehouse) -> Self {
-        let is_on =
-            |name: &str| properties.get(name).is_some_and(|it| it.eq_ignore_ascii_case("true"));
         Self {
-            keys: is_on(PROPERTY) && !location.starts_with("file:"),
-            signatures: is_on(SIGNING) && location.starts_with("s3:"),
+            keys: is_on(properties, PROPERTY) && !location.starts_with("file:"),
+            signatures: is_on(properties, SIGNING) && location.starts_with("s3:"),
         }
     }
 
     fn any(self) -> bool {
         self.keys || self.signatures
     }
+}
+
+fn is_on(properties: &Properties, name: &str) -> bool {
+    properties.get(name).is_some_and(|it| it.eq_ignore_ascii_case("true"))
+}
+
+/// Returns whether a catalog has vending on, but is a directory, for which no keys exist.
+pub fn vends_directory(warehouse: &Warehouse) -> bool {
+    is_on(&warehouse.properties, PROPERTY) && warehouse.location.starts_with("file:")
 }
 
 /// Returns whether a client asks for keys or signatures.
@@ -351,6 +358,11 @@ impl Keys {
     /// Returns the folders that a writer with temporary keys only reads.
     pub(crate) fn closed_to_writer(&self) -> &[String] {
         if self.writes && self.ways.keys { &self.only_read } else { &[] }
+    }
+
+    /// Returns whether the keys can read a file.
+    pub(crate) fn opens(&self, file: &str) -> bool {
+        self.folders.iter().any(|folder| is_in(file, folder))
     }
 
     /// Returns the folder of the table.

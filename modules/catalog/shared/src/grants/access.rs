@@ -171,7 +171,9 @@ impl<'a> Access<'a> {
 
     /// Returns whether the caller may work on the tasks of maintenance.
     pub fn maintains(&self) -> bool {
-        self.is_full || self.may_system(SystemPrivilege::Operate)
+        self.is_full
+            || self.may_system(SystemPrivilege::Operate)
+            || self.may_system(SystemPrivilege::Maintain)
     }
 
     /// Returns whether the caller has a privilege on the cluster.

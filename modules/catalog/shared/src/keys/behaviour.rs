@@ -76,7 +76,7 @@ impl RowKind {
             | Ledgers | Used | Retired
             => Behaviour { has_undo: false, is_published: true, on_branch: Absent },
 
-            BranchSize | Appends
+            BranchSize | Appends | MergePresences | RevertedCount
             => Behaviour { has_undo: false, is_published: false, on_branch: Own },
 
             Warehouses | Migration | Locks | BranchLayers | Unregistered
@@ -92,7 +92,7 @@ impl RowKind {
             | Provenance | Departures | Restores | RestoreDrafts | Publications | Batches | Layers
             | Merges | RevokedBranches | LockLeases | LakeBranches | BranchIds | CurrentBranch
             | RestoreTags | Maintenance | Plans | Tasks | TaskQueue | EndedTasks | Tallies
-            | Declined | Declines | Footprints
+            | Declined | Declines | Footprints | MergedObjects
             | TaskOrders | Offers | Reach | Littered | Rounds | Webhooks | ChangeParts
             | ChangeWholes | Backups | WarehouseHolds | EndedLives | SavedLives | Refusals
             => Behaviour { has_undo: false, is_published: false, on_branch: Absent },

@@ -126,6 +126,11 @@ kinds! {
     // The table in `iceberg/state/restore/footprints.rs`.
     146 = Footprints, FOOTPRINTS;
 
+    // The tables of `iceberg/state/branches/reverted.rs`.
+    147 = MergedObjects, MERGED_OBJECTS;
+    148 = MergePresences, MERGE_PRESENCES;
+    149 = RevertedCount, REVERTED_COUNT;
+
     // The tables of `iceberg/state/branches.rs`.
     150 = LakeBranches, LAKE_BRANCHES;
     151 = BranchIds, BRANCH_IDS;

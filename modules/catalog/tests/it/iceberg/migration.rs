@@ -26,7 +26,12 @@ impl<const IS_FIRST: bool> Machine for EarlierCatalog<IS_FIRST> {
         if !IS_FIRST {
             return Catalog::describe();
         }
-        Description { schema: 1, migrates_from: vec![9], serves: Vec::new(), ..Catalog::describe() }
+        Description {
+            schema: 1,
+            migrates_from: vec![10],
+            serves: Vec::new(),
+            ..Catalog::describe()
+        }
     }
 
     fn evaluate(

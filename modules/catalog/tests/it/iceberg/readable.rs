@@ -8,10 +8,26 @@ use super::client::{Client, LAKE, ORDERS, TABLES, placed, set};
 use super::folders::moved;
 
 const GRANT: &str = "GRANT SELECT, INSERT, ALTER ON TABLE lake.shop.orders TO USER jack";
+const VENDING: &str = "vended-credentials-enabled";
 const CREATOR: &str = "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack";
 
 /// Returns the status of the question for a file in a folder.
 fn status(client: &mut Client, table: &str, folder: &str) -> u16 {
+    // Vending is on only for the question, because it would prevent some of the tests' locations.
+    switch(client, VENDING, true);
+    let status = present_status(client, table, folder);
+    switch(client, VENDING, false);
+    status
+}
+
+fn switch(client: &mut Client, way: &str, is_on: bool) {
+    let caller = client.harness.caller.clone();
+    client.run_as_root(&[&format!("ALTER CATALOG lake SET ('iceberg.catalog.{way}' = '{is_on}')")]);
+    client.harness.caller = caller;
+}
+
+/// Works as [`status`], with the catalog's properties as they are.
+fn present_status(client: &mut Client, table: &str, folder: &str) -> u16 {
     let file = percent_encode(format!("{folder}/data/1.parquet").as_bytes());
     client.get(&format!("{table}/file-access?location={file}")).status
 }
@@ -20,6 +36,26 @@ fn with_folder() -> (Client, String) {
     let mut client = Client::with_table();
     let folder = client.get(ORDERS).text("/metadata/location").to_owned();
     (client, folder)
+}
+
+#[test]
+fn a_reader_gets_files_only_while_the_catalog_vends_or_signs() {
+    let (mut client, folder) = with_folder();
+    assert_eq!(present_status(&mut client, ORDERS, &folder), 204);
+    client.run_for_jack(&[
+        "GRANT READER ON CATALOG lake TO USER jack",
+        "CREATE TAG m ON CATALOG lake",
+        "CREATE BRANCH dev ON CATALOG lake",
+    ]);
+    for catalog in ["/lake/", "/lake@m/", "/lake@dev/"] {
+        let table = ORDERS.replace("/lake/", catalog);
+        for way in [VENDING, "remote-signing-enabled"] {
+            assert_eq!(present_status(&mut client, &table, &folder), 403, "{catalog}");
+            switch(&mut client, way, true);
+            assert_eq!(present_status(&mut client, &table, &folder), 204, "{catalog} {way}");
+            switch(&mut client, way, false);
+        }
+    }
 }
 
 #[test]
@@ -62,7 +98,7 @@ fn a_path_opens_nothing_outside_of_the_warehouse_and_nothing_of_another_table() 
 }
 
 #[test]
-fn a_shared_path_is_open_only_to_readers_of_all_tables() {
+fn a_shared_path_is_open_only_to_administrators() {
     let (mut client, _) = with_folder();
     client.create("wages");
     let path = format!("{LAKE}/shop/both");
@@ -70,8 +106,10 @@ fn a_shared_path_is_open_only_to_readers_of_all_tables() {
         client.done("POST", table, &set(json!({ "write.data.path": path })));
     }
     assert_eq!(status(&mut client, ORDERS, &path), 204);
-    client.run_for_jack(&[GRANT]);
-    assert_eq!(status(&mut client, ORDERS, &path), 403);
+    for grant in [GRANT, "GRANT READER ON CATALOG lake TO USER jack"] {
+        client.run_for_jack(&[grant]);
+        assert_eq!(status(&mut client, ORDERS, &path), 403);
+    }
 }
 
 #[test]

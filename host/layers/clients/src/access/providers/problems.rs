@@ -33,7 +33,7 @@ impl Providers {
     ) {
         let Integration { name, properties, .. } = &accounts.integrations()[&user.integration];
         let settings = Settings(properties);
-        let has_roles = user.groups.iter().any(|group| accounts.find_group(group).is_some());
+        let has_roles = !accounts.groups_of_user(user).is_empty();
         let lack = match token.lack(settings) {
             // Some providers have no groups, so that their users get roles by name.
             Some(Lack::Claim) if has_roles && settings.get("groups_field").is_none() => None,

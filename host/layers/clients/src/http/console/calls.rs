@@ -166,7 +166,7 @@ async fn run(
     }
     let position = asked.position.as_deref().map(str::parse::<LogPosition>).transpose();
     let position = position.map_err(|error| invalid(error.to_string()))?;
-    session.set_options(Consistency::Session, STATEMENT_TIMEOUT, position.unwrap_or_default());
+    session.set_options(Consistency::Auto, STATEMENT_TIMEOUT, position.unwrap_or_default());
     for setting in &asked.settings {
         session.execute(setting).await?;
     }
@@ -301,7 +301,7 @@ mod tests {
     async fn a_password_gives_a_token_and_a_token_gives_no_new_one() {
         let (fake, sessions) = Fake::sessions(1);
         fake.close(&[]);
-        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None };
+        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None, is_exposed: false };
         let ask = async |header: &str| {
             let header = (axum::http::header::AUTHORIZATION, header.parse().unwrap());
             token(&sessions, &peer, &HeaderMap::from_iter([header])).await

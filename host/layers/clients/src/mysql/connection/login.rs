@@ -156,8 +156,10 @@ impl Connection {
             data = self.ask().await?;
         }
         let decrypted = logins.decrypt(data.to_vec(), scramble).await.map_err(End::Farewell)?;
-        // Data that cannot be decrypted counts as a wrong password.
-        Ok(attempt.with_password(&decrypted.unwrap_or_else(|| data.to_vec())).await)
+        // MariaDB's client sends the password itself if it has wanted TLS, even if it got none.
+        // Other data that cannot be decrypted counts as a wrong password.
+        let clear = data.strip_suffix(&[0]).unwrap_or(&data[..]);
+        Ok(attempt.with_password(decrypted.as_deref().unwrap_or(clear)).await)
     }
 
     /// Asks the client to answer a scramble with this method, and returns the answer.

@@ -8,18 +8,20 @@ use quorate_sql::{AuthMethod, NewPassword};
 
 use super::Server;
 use super::client::{Answer, Client, greeting};
-use crate::access::verifier;
+use crate::access::verifier_at;
 use crate::session::fake::Fake;
+use crate::types::Level;
 
 const NATIVE: AuthPlugin<'static> = AuthPlugin::MysqlNativePassword;
 const SHA2: AuthPlugin<'static> = AuthPlugin::CachingSha2Password;
 
-/// Gives the user `jack` the password `secret`.
+/// Gives the user `jack` the password `secret`. Without a method, it has the hashes of both.
 pub fn create_jack(fake: &Fake, method: Option<AuthMethod>) {
     let password = NewPassword::Clear { method, password: "secret".to_owned() };
     let mut accounts = fake.accounts.lock();
     let jack = (*accounts).as_ref().clone();
-    *accounts = Arc::new(jack.with_user(100, ("jack", "%"), verifier(&password).unwrap(), &[]));
+    let verifier = verifier_at(Level::NINTH, &password).unwrap();
+    *accounts = Arc::new(jack.with_user(100, ("jack", "%"), verifier, &[]));
 }
 
 /// Logs in and returns the requests of the server, and the error number or 0.

@@ -21,8 +21,8 @@ pub enum AuditKind {
     Statement,
 }
 
-/// An event in the audit log. None of its texts may contain a secret: pass statements through
-/// [`redacted`](quorate_sql::redacted).
+/// An event in the audit log. None of its texts may contain a secret: a session shows a
+/// client's statement as `outline.rs` says.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuditEvent {
     /// The kind.

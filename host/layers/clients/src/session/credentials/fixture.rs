@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate_sql::NewPassword;
+use quorate_sql::{AuthMethod, NewPassword};
 
 use crate::access::verifier;
 use crate::session::fake::Fake;
@@ -17,7 +17,9 @@ impl Fake {
     /// has the roles with these numbers.
     pub(crate) fn close(&self, roles: &[u64]) {
         let hash = |password: &str| {
-            let password = NewPassword::Clear { method: None, password: password.to_owned() };
+            // This hash has no salt, so a second call does not change the passwords.
+            let method = Some(AuthMethod::MysqlNativePassword);
+            let password = NewPassword::Clear { method, password: password.to_owned() };
             verifier(&password).expect("the password can be used")
         };
         let accounts = Accounts::default()

@@ -90,6 +90,9 @@ async fn execute_as_needs_a_privilege_and_does_not_end() {
     session.reset();
     assert_eq!(who(&fake, &mut session).await, ["'jack'@'%'", "db_admin"]);
     assert_eq!(fake.scopes.lock().last().unwrap().user, "root");
+    for lasting in ["CREATE TOKEN", "SET PASSWORD = PASSWORD('x')"] {
+        assert_eq!(code(&mut session, lasting).await, 5203, "{lasting}");
+    }
     assert_eq!(code(&mut session, "EXECUTE AS root WITH NO REVERT").await, 5203);
 }
 
@@ -263,6 +266,7 @@ async fn the_session_of_an_external_user_follows_its_groups_and_ends_with_its_in
         until_us: Some(u64::MAX),
         external: Some(Arc::new(user)),
         provider_token: None,
+        password: None,
     });
     assert_eq!(who(&fake, &mut session).await, ["'company:root'@'%'", "NONE"]);
     *fake.accounts.lock() = with(&[DB_ADMIN, USER_ADMIN]);

@@ -137,9 +137,9 @@ const fn choice(
 
 const ISOLATION: &[&str] =
     &["READ-UNCOMMITTED", "READ-COMMITTED", "REPEATABLE-READ", "SERIALIZABLE"];
-const CONSISTENCY: &[&str] = &["session", "linearizable", "bounded", "any"];
-/// Values of StarRocks' variable `follower_query_forward_mode`. It has no effect here:
-/// `read_consistency` decides whether a follower may answer.
+const CONSISTENCY: &[&str] = &["session", "linearizable", "bounded", "any", "auto"];
+/// Values of StarRocks' variable `follower_query_forward_mode`. With `leader`, all reads are
+/// linearizable unless `read_consistency` is set.
 const FORWARDING: &[&str] = &["", "default", "leader", "follower"];
 
 const DAY_S: u64 = 24 * 3600;
@@ -211,7 +211,7 @@ pub(in crate::session) const VARIABLES: &[Variable] = &[
     number("query_cache_size", Fixed, 0, 0, 0),
     choice("query_cache_type", Fixed, &["OFF"], "OFF"),
     number("query_timeout", Both, 1, 3 * DAY_S, 300),
-    choice("read_consistency", Both, CONSISTENCY, "session"),
+    choice("read_consistency", Both, CONSISTENCY, "auto"),
     flag("read_only", Fixed, 0),
     choice("session_track_gtids", Fixed, &["OFF"], "OFF"),
     flag("session_track_schema", Fixed, 1),
@@ -232,9 +232,9 @@ pub(in crate::session) const VARIABLES: &[Variable] = &[
     word("system_time_zone", Fixed, "UTC"),
     of("time_zone", Kind::TimeZone, Both, Initial::Word("SYSTEM")),
     word("tls_version", Fixed, ""),
-    choice("transaction_isolation", Both, ISOLATION, "REPEATABLE-READ"),
+    choice("transaction_isolation", Both, ISOLATION, "READ-COMMITTED"),
     flag("transaction_read_only", Both, 0),
-    choice("tx_isolation", Both, ISOLATION, "REPEATABLE-READ"),
+    choice("tx_isolation", Both, ISOLATION, "READ-COMMITTED"),
     flag("tx_read_only", Both, 0),
     flag("unique_checks", Both, 1),
     word("version", Fixed, ""),

@@ -44,20 +44,24 @@ struct ClusterReport<'a> {
 impl Health {
     /// Asks all registered frontends for their status and returns one row for each.
     pub async fn frontends(&self) -> Rows {
-        let asked = self.ask_all().await;
-        let last_leader = leader(&asked);
+        self.frontends_of(&self.ask_all().await)
+    }
+
+    /// Returns one row for each frontend that was asked, in the same order.
+    pub fn frontends_of(&self, asked: &[Asked]) -> Rows {
+        let last_leader = leader(asked);
         let status = |one: &Asked| one.status.as_ref().ok().cloned();
         let leads = asked.iter().find(|one| Some(one.node) == last_leader).and_then(status);
         let newest = asked.iter().filter_map(|one| Some(one.status.as_ref().ok()?.committed_lsn));
         let report = ClusterReport {
-            leader: last_leader.filter(|leader| has_majority(*leader, &asked)),
+            leader: last_leader.filter(|leader| has_majority(*leader, asked)),
             rules: self.rules(),
             newest: newest.max().unwrap_or_default(),
             ages: leads.as_ref().map_or_else(|| self.commit_ages(), ages),
             heard: self.last_answers(&leads.as_ref().map(heard).unwrap_or_default()),
             voters: self.cluster().machine().view().membership().membership().voter_ids().collect(),
             now_us: self.cluster().clock_us(),
-            asked: &asked,
+            asked,
         };
         let rows = asked.iter().map(|one| self.row(one, &report));
         let column = |name| {

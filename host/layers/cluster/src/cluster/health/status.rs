@@ -189,6 +189,7 @@ impl Health {
             node: cluster.identity().node.0,
             contact_problem: contact.unwrap_or_default(),
             document_problem: self.inner.documents.problem().unwrap_or_default(),
+            is_closed: !self.cluster().config().get().is_insecure(),
             is_leaving: self.inner.is_leaving.load(Ordering::Acquire),
             pace: Some(cluster.node().pace().into()),
             disk_use: disk_use.map(|used| used.to_string()).unwrap_or_default(),

@@ -19,7 +19,7 @@ use crate::documents::DocumentStore;
 use crate::proto::cluster::cluster_client::ClusterClient;
 use crate::proto::cluster::{JoinRequest, Marker, Membership, join_response::Answer};
 use crate::raft::{Dial, GrpcChannel};
-use crate::security::problem_of;
+use crate::security::{ClusterSecrets, problem_of};
 use crate::storage::Identity;
 use crate::types::{Address, ClusterId, Frontend, FrontendKind, Generation, Level, NodeId};
 
@@ -108,14 +108,14 @@ pub enum JoinError {
     },
     /// This frontend would found a cluster, but is the member of one.
     #[error(
-        "the data directory (meta_dir) is empty, but cluster {cluster} calls this frontend as its \
+        "the data directory (meta_dir) is empty, but {caller} calls this frontend as its \
          member, so it founds no new one. Check that meta_dir is right and mounted. If the data is \
          lost, run ALTER SYSTEM DROP FOLLOWER \"{address}\" and ALTER SYSTEM ADD FOLLOWER \
          \"{address}\" on another frontend, and start this one with --helper (QUORATE_HELPER)"
     )]
     Called {
-        /// The cluster that calls.
-        cluster: ClusterId,
+        /// The cluster that calls, as far as it is known.
+        caller: String,
         /// The address of this frontend.
         address: String,
     },
@@ -184,7 +184,8 @@ pub struct Entrant {
     /// repeated request and returns the same id again, so a lost answer uses up neither an id nor
     /// the token.
     pub nonce: u64,
-    /// The token that `ALTER SYSTEM ADD` has returned. Needed once `root` has a password.
+    /// The token that `ALTER SYSTEM ADD` has returned, or the cluster's join secret. Needed once
+    /// `root` has a password.
     pub token: Option<String>,
     /// The client for folders on disks. The frontend must see those in which the cluster keeps
     /// documents.
@@ -377,7 +378,7 @@ pub async fn confirm(
         generation: identity.generation.0,
         node: identity.node.0,
         kind: identity.kind.name().to_owned(),
-        members: Vec::new(),
+        ..Membership::default()
     };
     for helper in helpers {
         let request = JoinRequest { known: Some(known.clone()), ..request(frontend, environment) };
@@ -405,6 +406,8 @@ pub struct Joined {
     pub identity: Identity,
     /// Ids and addresses of all frontends of the cluster, including this one.
     pub members: Vec<(NodeId, String)>,
+    /// The secrets of the cluster. Empty if the helper runs with `insecure`.
+    pub secrets: ClusterSecrets,
 }
 
 pub(super) fn joined(helper: &str, member: Membership) -> Result<Joined, JoinError> {
@@ -424,7 +427,7 @@ pub(super) fn joined(helper: &str, member: Membership) -> Result<Joined, JoinErr
     };
     let members = member.members.into_iter();
     let members = members.map(|member| (NodeId(member.node), member.address)).collect();
-    Ok(Joined { identity, members })
+    Ok(Joined { identity, members, secrets: ClusterSecrets(member.secret_files) })
 }
 
 #[cfg(test)]

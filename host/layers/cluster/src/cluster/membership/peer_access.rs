@@ -4,7 +4,8 @@
 //! certificate must name the registered host of the frontend that it speaks for, or it knows the
 //! secret of the cluster. Then its address does not matter.
 //!
-//! Other callers are recognised by their IP address:
+//! A caller without such a proof may only ask to join, with the join secret or a token. Only with
+//! `insecure` are such callers recognised by their IP address:
 //!
 //! - A frontend may call from the address of its registered host. `ALTER SYSTEM ADD` registers it
 //!   before it joins. Frontends on one machine may also call each other from loopback. Frontends
@@ -59,6 +60,9 @@ const PROVISIONAL_MAX: usize = 16;
 const FOREIGN_CERTIFICATE: &str = "the certificate of the caller does not name the registered \
                                    host of its frontend: register a host that it names, or make \
                                    one for the registered host with `quorate cert create-node`";
+
+/// The answer to a caller that has proved nothing, unless `insecure` is set.
+const NO_CERTIFICATE: &str = "this call needs the certificate of a frontend, or cluster.secret";
 
 /// A caller, as it is recognised: by its address and, with TLS, the digest of its certificate.
 type CallerId = (IpAddr, Option<[u8; 32]>);
@@ -117,6 +121,7 @@ impl PeerAccess {
         let access = self.clone();
         InterceptedService::new(service, move |request: Request<()>| {
             let caller = access.caller(&request)?;
+            caller.check_member()?;
             let sender = access.shared.route.sender_of(request.metadata());
             if sender.is_none()
                 && let Some(route) = request.metadata().get(ROUTE_KEY)
@@ -250,6 +255,19 @@ impl PeerAccess {
 }
 
 impl PeerCaller {
+    /// Returns whether the caller has proved nothing, and its address does not count either.
+    pub fn is_anonymous(&self) -> bool {
+        self.certificate.is_none() && !self.access.shared.cluster.config().get().is_insecure()
+    }
+
+    /// Checks that the caller may do more than ask to join.
+    ///
+    /// # Errors
+    /// `UNAUTHENTICATED` if it [is anonymous](Self::is_anonymous).
+    pub fn check_member(&self) -> Result<(), Status> {
+        if self.is_anonymous() { Err(Status::unauthenticated(NO_CERTIFICATE)) } else { Ok(()) }
+    }
+
     /// Returns whether the call comes from another frontend.
     pub fn is_frontend(&self) -> bool {
         self.may_speak_for(None)
@@ -263,6 +281,9 @@ impl PeerCaller {
             return access.is_certified(certificate, node)
                 || access.shared.known.lock().is_provisional(self.id(), Instant::now());
         }
+        if self.is_anonymous() {
+            return false;
+        }
         let is_known = access.knows(self.ip);
         if !is_known {
             access.shared.unknown_called.notify_one();
@@ -270,9 +291,10 @@ impl PeerCaller {
         is_known
     }
 
-    /// Returns whether the caller has the secret or a certificate, or runs on this machine.
+    /// Returns whether the caller has the secret or a certificate, or its address counts and is
+    /// one of this machine.
     pub fn is_proven(&self) -> bool {
-        self.certificate.is_some() || self.ip.is_loopback()
+        self.certificate.is_some() || (self.ip.is_loopback() && !self.is_anonymous())
     }
 
     /// Checks that the caller may join as `host` although nobody has registered it.
@@ -283,7 +305,7 @@ impl PeerCaller {
         if self.certificate.is_some() {
             return self.check_at(host);
         }
-        if self.ip.is_loopback() && self.access.shared.cluster.config().get().members.is_local() {
+        if self.is_proven() && self.access.shared.cluster.config().get().members.is_local() {
             return Ok(());
         }
         Err(Status::unauthenticated(
@@ -337,6 +359,7 @@ impl PeerCaller {
     pub fn refusal(&self) -> Status {
         match &self.certificate {
             Some(_) => Status::unauthenticated(FOREIGN_CERTIFICATE),
+            None if self.is_anonymous() => Status::unauthenticated(NO_CERTIFICATE),
             None => Status::unauthenticated(advice(self.ip, self.access.port())),
         }
     }

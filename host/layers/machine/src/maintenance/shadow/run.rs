@@ -247,10 +247,10 @@ impl Attempt<'_> {
             Err(ShadowEnd::Refused(message)) => {
                 let finding = format!(
                     "no commands were compared, because the module is refused on the earlier state \
-                     at LSN {}: {message}",
+                     at LSN {}: {message}. Replay fewer entries, or none with the limit 0",
                     base.lsn()
                 );
-                self.report.notice("commands", finding);
+                self.report.error("commands", finding);
                 Ok(None)
             }
             Err(end) => Err(self.ended(end)),
@@ -361,7 +361,11 @@ impl Attempt<'_> {
         }
         if upto < last && entries > 0 {
             let limit = REPLAY_TIME_MAX.as_secs();
-            self.report.notice("replay", format!("stopped at LSN {upto}, after {limit} s"));
+            let finding = format!(
+                "stopped at LSN {upto} after {limit} s, so the newest commands were not compared; \
+                 lower the limit of entries"
+            );
+            self.report.error("replay", finding);
         }
         replay.tell(entries, &mut self.report);
         if shadow.is_some() && old.count() > 0 {

@@ -3,7 +3,7 @@
 use quorate_sql::SystemPrivilege;
 
 use super::Accounts;
-use crate::types::{AccountName, Caller};
+use crate::types::{AccountName, Caller, Feature};
 use crate::wasm::AccountLookup;
 
 impl AccountLookup for Accounts {
@@ -22,8 +22,15 @@ impl AccountLookup for Accounts {
 
     fn may(&self, caller: &Caller, privilege: &str) -> bool {
         let is_named = |known: &SystemPrivilege| known.keyword().eq_ignore_ascii_case(privilege);
-        let privilege = SystemPrivilege::ALL.into_iter().find(is_named);
-        privilege.is_some_and(|privilege| Accounts::may(self, caller, privilege))
+        match SystemPrivilege::ALL.into_iter().find(is_named) {
+            // To the programs of lower levels these names are unknown, so not even `root` has them.
+            Some(SystemPrivilege::Backup | SystemPrivilege::Maintain)
+                if !self.level.has(Feature::NarrowPrivileges) =>
+            {
+                false
+            }
+            privilege => privilege.is_some_and(|privilege| Accounts::may(self, caller, privilege)),
+        }
     }
 
     fn inactive_roles(&self, caller: &Caller) -> Vec<String> {

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::types::Verifier;
+use crate::types::{Level, Verifier};
 
 fn name(name: &str, host: &str) -> AccountName {
     AccountName { name: name.to_owned(), host: host.to_owned() }
@@ -128,6 +128,40 @@ fn the_right_to_continue_as_all_users_does_not_cover_administrators() {
     jack.granted.impersonates = vec![102];
     accounts.put_user(100, jack);
     assert!(!allowed(&accounts, 101) && allowed(&accounts, 102));
+}
+
+#[test]
+fn impersonation_is_no_way_to_greater_privileges() {
+    let mut accounts = Accounts::default();
+    let impersonating = |host, other| {
+        let mut user = user(host, &[]);
+        user.granted.impersonates = vec![other];
+        user
+    };
+    accounts.put_user(100, impersonating("%", ALL_USERS));
+    accounts.put_user(101, user("10.1.3.1", &[]));
+    accounts.put_user(102, user("10.1.3.2", &[USER_ADMIN]));
+    accounts.put_user(103, impersonating("10.1.3.3", ROOT_USER));
+    accounts.put_user(104, impersonating("10.1.3.4", 103));
+    let (caller, others) = (accounts.caller(100, None).unwrap(), [101, 102, 103, 104]);
+
+    accounts.set_level(Level::NINTH);
+    assert_eq!(others.map(|user| accounts.may_impersonate(&caller, user)), [true; 4]);
+    assert_eq!(others.map(|user| accounts.is_protected(user)), [false; 4]);
+    accounts.set_level(Level::TENTH);
+    let allowed = others.map(|user| accounts.may_impersonate(&caller, user));
+    assert_eq!(allowed, [true, false, false, false]);
+    assert_eq!(others.map(|user| accounts.is_protected(user)), [false, false, true, true]);
+}
+
+#[test]
+fn a_module_learns_of_a_new_privilege_only_at_its_level() {
+    use crate::wasm::AccountLookup;
+    let mut accounts = Accounts::default();
+    for (level, is_known) in [(Level::NINTH, false), (Level::TENTH, true)] {
+        accounts.set_level(level);
+        assert_eq!(AccountLookup::may(&accounts, &Caller::root(), "MAINTAIN"), is_known);
+    }
 }
 
 #[test]

@@ -23,7 +23,9 @@ pub use tokens::{TOKEN_SECONDS_MAX, TOKENS_MAX, TOKENS_PER_USER_MAX};
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::accounts::{Accounts, ROOT_USER, is_pattern};
 use crate::state_machine::keys;
-use crate::types::{AccountCommand, AccountName, Granted, Role, RoleNames, User, Verifier};
+use crate::types::{
+    AccountCommand, AccountName, Feature, Granted, Level, Role, RoleNames, User, Verifier,
+};
 
 /// Maximum number of users in a cluster. Further ones are refused.
 pub const USERS_MAX: usize = 10_000;
@@ -106,6 +108,31 @@ impl Host<'_> {
         }
     }
 
+    /// Brings the accounts under the rules of a level that has just risen.
+    pub fn raise_accounts(&mut self, from: Level, to: Level) {
+        self.accounts_mut().set_level(to);
+        let begins = |feature| to.has(feature) && !from.has(feature);
+
+        if begins(Feature::StrictPasswords) {
+            let users: Vec<_> = self.registry.accounts.users().keys().copied().collect();
+            for id in users {
+                self.change_user(id, |user| {
+                    user.verifier = user.verifier.clone().without_spare_hash();
+                });
+            }
+        }
+        if begins(Feature::GroupsOfProviders) {
+            self.map_earlier_groups();
+        }
+    }
+
+    /// Returns a new verifier as the state stores it. Its frontend may have made it for a lower
+    /// level.
+    fn stored_verifier(&self, verifier: Verifier) -> Verifier {
+        let is_strict = self.registry.level.has(Feature::StrictPasswords);
+        if is_strict { verifier.without_spare_hash() } else { verifier }
+    }
+
     fn create_user(
         &mut self,
         if_not_exists: bool,
@@ -128,7 +155,7 @@ impl Host<'_> {
         check_grants("roles", roles.len())?;
         let default_roles = (!roles.is_empty()).then(|| roles.clone());
         let granted = Granted { roles, ..Granted::default() };
-        let id = self.take_number();
+        let (id, verifier) = (self.take_number(), self.stored_verifier(verifier));
         self.put_user(id, User { name, verifier, granted, default_roles });
         Ok(1)
     }
@@ -147,6 +174,7 @@ impl Host<'_> {
         };
         self.check_own(id)?;
         check_verifier(&verifier)?;
+        let verifier = self.stored_verifier(verifier);
         Ok(self.change_user(id, |user| user.verifier = verifier))
     }
 

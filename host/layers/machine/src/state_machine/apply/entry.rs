@@ -281,7 +281,8 @@ impl Run<'_> {
         let Some(active) = active.cloned() else {
             return self.dispatch(leader, context.clone(), action, guest);
         };
-        let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
+        let level = self.registry.level;
+        let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context, level);
         if let Some(refusal) = answers.admit(key, &self.registry.timekeeping)? {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
@@ -295,7 +296,7 @@ impl Run<'_> {
             _ => is_final(may_repeat, &ended.outcome),
         };
         if ended.author == Author::Module && is_answered {
-            let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
+            let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context, level);
             answers.keep(key, &ended.outcome)?;
         }
         Ok(ended)

@@ -4,10 +4,13 @@ use quorate_wire::errors;
 
 use super::entry::command_run;
 use super::host::{Host, outcome};
+use crate::contract::offers_lake;
 use crate::state_machine::jobs;
-use crate::state_machine::place::Place;
+use crate::state_machine::place::{Active, Place};
+use crate::state_machine::registry::Registry;
 use crate::state_machine::work::WorkKind;
-use crate::types::{Caller, JobId, Lsn, Outcome, Range};
+use crate::types::timekeeping::Pause;
+use crate::types::{Caller, Feature, JobId, Lsn, Outcome, Range};
 use crate::wasm::{Effects, EntryContext, Fault, JobChange, Overlay};
 
 impl Host<'_> {
@@ -23,6 +26,14 @@ impl Host<'_> {
         let Some(job) = jobs::take(self.overlay, &description.name, id)? else {
             return outcome(Ok(0));
         };
+
+        let pause = pause_of(self.registry, &active, &id.key);
+        if pause.is_some_and(|pause| pause.has_made_due(id.since, id.due_us)) {
+            jobs::park(self.overlay, &description.name, job);
+            find_first(self.registry.place_mut(active.place()), self.overlay)?;
+            return outcome(Ok(1));
+        }
+
         let limits = self.registry.limits_of(&active);
         let mut run = command_run(&active.module, active.place(), limits, self.tracer.clone());
         let context =
@@ -39,12 +50,7 @@ impl Host<'_> {
             Ok(effects) => {
                 self.events = effects.events;
                 self.registry.rules.change(self.overlay, &description.name, &effects.rules);
-                change(
-                    self.registry.place_mut(active.place()),
-                    self.overlay,
-                    effects.jobs,
-                    (lsn, now_us),
-                )?;
+                change(self.registry, active.place(), self.overlay, effects.jobs, (lsn, now_us))?;
             }
             Err(Outcome::Refused(failure))
                 if errors::DELETION_PAUSED.is(&failure)
@@ -68,16 +74,29 @@ impl Host<'_> {
     }
 }
 
-/// Applies the job changes that a call of the active module requested, at the given LSN and time.
+/// Returns the pause for which the host keeps a job, if only the leap has made that job due. A
+/// catalog knows which of its jobs delete by age, and needs the others for webhooks and restores.
+fn pause_of(registry: &Registry, active: &Active, key: &[u8]) -> Option<Pause> {
+    let pause = registry.timekeeping.pause?;
+    let is_exempt = !registry.level.has(Feature::JobsWaitAfterLeap)
+        || offers_lake(active.module.description())
+        || active.module.api().is_some_and(|api| api.ignores_leaps(key));
+    (!is_exempt).then_some(pause)
+}
+
+/// Applies the job changes that a call of the module in a place requested, at the given LSN and
+/// time.
 pub fn change(
-    place: &mut Place,
+    registry: &mut Registry,
+    place: Option<&str>,
     overlay: &mut Overlay,
     changes: Vec<JobChange>,
     (lsn, now_us): (Lsn, u64),
 ) -> Result<(), Fault> {
-    let Some(active) = &place.active else { return Ok(()) };
-    jobs::change(overlay, &active.module.description().name, changes, lsn, now_us)?;
-    find_first(place, overlay)
+    let Some(active) = &registry.place(place).active else { return Ok(()) };
+    let pause_of = |key: &[u8]| pause_of(registry, active, key);
+    jobs::change(overlay, active.name(), changes, lsn, now_us, pause_of)?;
+    find_first(registry.place_mut(place), overlay)
 }
 
 /// Updates a place's copy of the job that is due first.

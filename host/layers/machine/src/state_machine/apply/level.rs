@@ -75,6 +75,7 @@ impl Host<'_> {
         modules.into_iter().for_each(|digest| self.forget_acknowledgements(digest));
         self.put(keys::LEVEL, to.pack());
         self.registry.level = to;
+        self.raise_accounts(from, to);
         Ok(1)
     }
 }

@@ -88,8 +88,13 @@ impl Run<'_> {
             let active = active.clone();
             let registry = Arc::make_mut(&mut self.registry);
             registry.rules.change(&mut self.overlay, active.name(), &effects.rules);
-            let place = registry.place_mut(active.place());
-            jobs::change(place, &mut self.overlay, effects.jobs, (lsn, time_us))?;
+            jobs::change(
+                registry,
+                active.place(),
+                &mut self.overlay,
+                effects.jobs,
+                (lsn, time_us),
+            )?;
         }
         Ok(Ended { outcome, author: Author::Module, events: effects.events })
     }

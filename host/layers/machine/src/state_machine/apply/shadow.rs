@@ -34,6 +34,7 @@ use crate::state_machine::position::Position;
 use crate::state_machine::registry::{Installed, Migration, Registry, Wait};
 use crate::state_machine::rows;
 use crate::storage::state::{StateError, StateStore};
+use crate::types::timekeeping::Timekeeping;
 use crate::types::{
     Caller, Cancel, ClusterId, Generation, HostCommand, ModuleDigest, ModuleManifest, NodeId,
     PlaceCommand, ViewError, Writes,
@@ -110,6 +111,7 @@ impl Shadow {
         let mut registry = Registry {
             level,
             purge: rows::find(&*view, &keys::PURGE)?,
+            timekeeping: rows::find(&*view, &Timekeeping::KEY)?.unwrap_or_default(),
             accounts: Arc::new(Accounts::load(&*view)?),
             ..Registry::load_for_rules(&*view, &modules)?
         };

@@ -188,6 +188,7 @@ impl KeptAnswers<'_> {
             }
 
             kept_from = number_in(&row);
+            self.raise_horizon(user, name)?;
             self.drop_answer(row)?;
         }
         Ok(kept_from)
@@ -231,6 +232,7 @@ impl KeptAnswers<'_> {
         let is_due = |record: &Record| due_us(record) + DATING_INTERVAL_US <= now_us;
         let Some(record) = self.oldest(&among)?.filter(is_due) else { return Ok(false) };
 
+        self.raise_horizon(record.user, &record.key)?;
         let answers = self.layout.numbered_answers(record.user, &record.key);
         if self.drop_answers(record.user, [&answers, &keys::end(&answers)], IDLE_STEP)?.is_none() {
             self.overlay.delete(self.layout.client(record.user, &record.key));

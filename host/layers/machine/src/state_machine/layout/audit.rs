@@ -19,7 +19,7 @@ use super::stored::{StoredRows, Values};
 use super::{RowChange, Weight};
 use crate::state_machine::keys;
 use crate::state_machine::registry::Registry;
-use crate::types::{Range, ViewError};
+use crate::types::{Feature, Range, ViewError};
 use crate::wasm::Overlay;
 
 /// The number of different uses in one migration: each kind of access to each tag, with four types.
@@ -35,6 +35,8 @@ pub struct Audit {
     converted: BTreeSet<u8>,
     /// True if an unrecorded table is a reason to ask.
     doubts_unrecorded: bool,
+    /// The weight of an unknown encoding in the stored rows, unless its fingerprint is unchanged.
+    doubt: Weight,
     uses: Vec<TableUse>,
     /// The position in `uses` of the last writer of each key.
     writers: BTreeMap<Vec<u8>, usize>,
@@ -54,12 +56,13 @@ fn side_of(table_use: &TableUse) -> Side<'_> {
 }
 
 /// Returns the serious changes between two layouts, and whether the new one has new parts.
-fn compare(old: Side<'_>, new: Side<'_>, rigour: Rigour) -> (Vec<RowChange>, bool) {
+fn compare(old: Side<'_>, new: Side<'_>, rigour: Rigour, doubt: Weight) -> (Vec<RowChange>, bool) {
     let (Some((old_nodes, old)), Some((new_nodes, new))) = (old, new) else {
         return (vec![RowChange::unproven("the bytes of its rows pass without a table")], false);
     };
     let mut joined = Vec::new();
     let mut merge = Merge::new(old_nodes, new_nodes, rigour, &mut joined);
+    merge.doubt = doubt;
     merge.entries(Some(old), Some(new), "row");
     merge.changes.retain(|change| change.weight.is_serious());
     (merge.changes, merge.has_new_parts)
@@ -80,13 +83,15 @@ impl Registry {
                 filled.insert(tag);
             }
         }
-        let doubts_unrecorded = !self.follows_assumed_service(state, module)?;
+        let is_cautious = self.level.has(Feature::CautiousSwaps);
+        let doubts_unrecorded = is_cautious || !self.follows_assumed_service(state, module)?;
         Ok(Audit {
             module: module.to_owned(),
             record,
             filled,
             converted,
             doubts_unrecorded,
+            doubt: if is_cautious { Weight::Unproven } else { Weight::NotChecked },
             uses: Vec::new(),
             writers: BTreeMap::new(),
             reads: BTreeSet::new(),
@@ -226,9 +231,13 @@ impl Audit {
             (None, None) => return Vec::new(),
         };
 
+        // This version has written a row with a writer, and each row that it has converted.
+        let is_own = writer.is_some() || self.converted.contains(&reader.tag);
+        let doubt = if is_own { Weight::NotChecked } else { self.doubt };
+
         // A type with fewer fields may only look at the rows. Their other values are at stake if
         // the table changes, or if the type has fields in their place, which would be empty.
-        let (mut changes, has_new_parts) = compare(old, side_of(reader), rigour);
+        let (mut changes, has_new_parts) = compare(old, side_of(reader), rigour, doubt);
         let may_lose = has_new_parts || self.changing_uses().any(|it| it.tag == reader.tag);
         changes.retain(|change| match change.weight {
             // A value that cannot be decoded has ended the migration.
@@ -270,7 +279,7 @@ impl Audit {
     fn judge_write(writer: &TableUse, next: &Record) -> Vec<RowChange> {
         let Some(table) = next.table(writer.tag) else { return Vec::new() };
         let new = Some((&next.nodes[..], Entry::of(&table.layout)));
-        let (mut changes, _) = compare(side_of(writer), new, Rigour::Strict);
+        let (mut changes, _) = compare(side_of(writer), new, Rigour::Strict, Weight::NotChecked);
         for change in &mut changes {
             change.weight = match change.weight {
                 // The record would not know the field, and so could not protect it.

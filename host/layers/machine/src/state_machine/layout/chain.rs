@@ -107,7 +107,7 @@ impl<'a> Reviewer<'a> {
             if matches!(self.version.change, SchemaChange::InSteps { .. }) {
                 self.review.changes.push(RowChange::new(Weight::Misread, text));
             } else if self.version.predates_extension() {
-                self.review.changes.push(RowChange::new(Weight::NotChecked, text));
+                self.review.changes.push(RowChange::new(self.doubt(), text));
             } else if self.has_keys(*tag)? {
                 self.review.changes.push(RowChange::unproven(text));
             }
@@ -140,7 +140,7 @@ impl<'a> Reviewer<'a> {
         }
         let Some(extension) = extension else {
             let text = "the types with which #[migrate] reads (run `quorate module update-sdk`)";
-            return self.review.changes.push(RowChange::new(Weight::NotChecked, text));
+            return self.review.changes.push(RowChange::new(self.doubt(), text));
         };
         self.review.is_audited = !lacks(Repair::AuditedMigrations);
         let text = "the types with which #[migrate] reads and writes, until it runs";

@@ -85,7 +85,7 @@ impl Reviewer<'_> {
             self.next.incomplete.insert(index.tag);
             (Weight::Harmless, "is built")
         } else if self.version.migrates_by_hand() || self.record.table(table.tag).is_none() {
-            (Weight::NotChecked, "is left to the module")
+            (self.doubt(), "is left to the module")
         } else {
             (Weight::Misread, "is not up to date (build the module with this release's SDK)")
         }))
@@ -103,6 +103,9 @@ impl Reviewer<'_> {
         let rigour = if is_strict { Rigour::Strict } else { Rigour::Lenient };
         let mut joined = Vec::new();
         let mut merge = Merge::new(old_nodes, new_nodes, rigour, &mut joined);
+        if is_strict {
+            merge.doubt = self.doubt();
+        }
         merge.run(Pair { old: Some(known.columns), new: Some(index.columns) }, "");
         let has_same_parts = merge.changes.iter().all(|it| it.weight == Weight::NotChecked);
 

@@ -43,7 +43,9 @@ impl Reviewer<'_> {
         let has_jobs = self.has_jobs(name)?;
         let old = self.recorded.queues.iter().find(|old| has_jobs && old.name == *name).map(entry);
         let (recorded, declared) = (&self.record.nodes, &self.version.layout.nodes);
+        let doubt = self.doubt();
         let mut merge = Merge::new(recorded, declared, Rigour::Strict, &mut self.next.nodes);
+        merge.doubt = doubt;
         let Entry { key, row: payload } = merge.entries(old, Some(entry(queue)), "payload");
         let mut changes = merge.changes;
         self.next_extension.queues.push(QueueLayout { name: name.clone(), key, payload });
@@ -107,7 +109,9 @@ impl Reviewer<'_> {
             (!lacks(Repair::ComparedJobs)).then(|| RowChange::unproven(text))
         } else {
             let text = format!("{waiting}, whose payloads have no type (use a JobQueue)");
-            is_strict.then(|| RowChange::new(Weight::NotChecked, text))
+            let has_same_decoder = decoder.is_some() && decoder == self.recorded.job_decoder;
+            let weight = if has_same_decoder { Weight::NotChecked } else { self.doubt() };
+            is_strict.then(|| RowChange::new(weight, text))
         };
         self.review.changes.extend(change);
         Ok(())

@@ -44,6 +44,8 @@ pub(super) struct Merge<'a> {
     old: &'a [Node],
     new: &'a [Node],
     rigour: Rigour,
+    /// The weight of an unknown encoding, unless fingerprints show that it is unchanged.
+    pub doubt: Weight,
     joined: &'a mut Vec<Node>,
     seen: BTreeMap<Pair, NodeId>,
     waiting: VecDeque<Waiting>,
@@ -96,7 +98,19 @@ impl<'a> Merge<'a> {
         joined: &'a mut Vec<Node>,
     ) -> Self {
         let (seen, waiting, changes, has_new_parts, has_renamed_parts) = Default::default();
-        Self { old, new, rigour, joined, seen, waiting, changes, has_new_parts, has_renamed_parts }
+        let doubt = Weight::NotChecked;
+        Self {
+            old,
+            new,
+            rigour,
+            doubt,
+            joined,
+            seen,
+            waiting,
+            changes,
+            has_new_parts,
+            has_renamed_parts,
+        }
     }
 
     /// Compares two types and all within them. Returns the joined type.
@@ -192,7 +206,7 @@ impl<'a> Merge<'a> {
         let is_other_type = self.old.iter().any(|node| type_name(node) == Some(new));
         self.changes.push(match is_other_type {
             true => RowChange::unproven(text),
-            false => RowChange::new(Weight::NotChecked, text),
+            false => RowChange::new(self.doubt, text),
         });
     }
 
@@ -223,6 +237,17 @@ impl<'a> Merge<'a> {
             return self.copy(new, path, |id| Pair { old: None, new: Some(id) });
         }
 
+        let has_same_source = matches!(new, Node::ByHand { .. }) && old == new;
+        if let Some(name) = name_by_hand(new)
+            && self.doubt.is_serious()
+            && !has_same_source
+        {
+            let what = format!("has an encoding by hand ({name}), whose source may have changed");
+            self.add(self.doubt, path, &what);
+            return new.clone();
+        }
+
+        let doubt = self.doubt;
         let mut inner = |old: &NodeId, new: &NodeId| self.both(*old, *new, path.to_owned());
         let weight = match (old, new) {
             (_, Node::Unknown(_) | Node::ByHand { .. }) => return self.take(new, path),
@@ -238,9 +263,9 @@ impl<'a> Merge<'a> {
                 return Node::Compound { kind: *kind, parts: self.parts(*kind, old, parts, path) };
             }
             _ if old == new => return new.clone(),
-            (Node::Unknown(_) | Node::ByHand { .. }, _) => Weight::NotChecked,
+            (Node::Unknown(_) | Node::ByHand { .. }, _) => doubt,
             (Node::Compound { .. }, Node::Compound { .. }) if self.rigour == Rigour::Assumed => {
-                Weight::NotChecked
+                doubt
             }
             (Node::Unsigned { bits }, Node::Unsigned { bits: new_bits })
             | (Node::Signed { bits }, Node::Signed { bits: new_bits }) => {
@@ -266,7 +291,7 @@ impl<'a> Merge<'a> {
         if is_blurred && self.rigour == Rigour::Strict {
             self.changes.push(RowChange::unproven(format!("{path} has another number of parts")));
         } else if is_blurred {
-            self.add(Weight::NotChecked, path, "has another number of parts");
+            self.add(self.doubt, path, "has another number of parts");
         } else if kind == Kind::Sequence {
             self.swapped(old, new, path);
         }
@@ -326,6 +351,9 @@ impl<'a> Merge<'a> {
             Kind::Fields => match Decoder::new(self.new).check(part.node, EMPTY) {
                 Err(Unfit::Undecodable) => {
                     (Weight::Unreadable, "is new and has no empty value (make it an Option)")
+                }
+                Err(Unfit::Undecided) if self.doubt.is_serious() && !is_back => {
+                    (self.doubt, "is new and may have no empty value (make it an Option)")
                 }
                 _ if is_back => (Weight::Harmless, "is back, and unchanged rows have their values"),
                 _ => (Weight::Harmless, "is new"),

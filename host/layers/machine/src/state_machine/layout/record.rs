@@ -177,7 +177,11 @@ impl Registry {
         Ok(api.is_some_and(|api| api.layout.is_none() && !api.calls.is_empty()))
     }
 
-    fn last_active(&self, state: &Overlay, name: &str) -> Result<Option<&Installed>, ViewError> {
+    pub(super) fn last_active(
+        &self,
+        state: &Overlay,
+        name: &str,
+    ) -> Result<Option<&Installed>, ViewError> {
         let mut switches = Vec::new();
         for place in [None, Some(name)] {
             let low = keys::at(place, keys::HISTORY);

@@ -51,6 +51,8 @@ impl SchemaChange {
 pub(super) struct Version {
     pub layout: Layout,
     pub is_assumed: bool,
+    /// False for a module that is written by hand, which answers for its rows by its schema.
+    is_service: bool,
     pub schema: u32,
     pub change: SchemaChange,
 }
@@ -61,14 +63,15 @@ impl Version {
         let declared = api.and_then(|api| api.layout.clone());
         Self {
             is_assumed: declared.is_none(),
+            is_service: api.is_some_and(|api| !api.calls.is_empty()),
             layout: declared.unwrap_or_else(|| assumed::layout(&module.description, api)),
             schema: module.description.schema,
             change: SchemaChange::of(stored, &module.description),
         }
     }
 
-    /// Returns whether release 0.5.0 could run this version. Such a version must still activate,
-    /// so it needs the token only for a change that the host has seen, and not for a mere doubt.
+    /// Returns whether release 0.5.0 could run this version. At level 9, such a version needs the
+    /// token only for a change that the host has seen, and not for a mere doubt.
     pub fn predates_extension(&self) -> bool {
         self.layout.extension.is_none()
     }
@@ -100,6 +103,8 @@ pub struct Review {
 pub(super) struct Circumstances {
     /// True from level 9 on.
     pub is_strict: bool,
+    /// True from level 10 on, if other code has written the rows.
+    pub is_cautious: bool,
     /// True if the newest savepoint has the writes of the version's migration.
     pub is_migrated: bool,
     /// True if a version of the module is active.
@@ -165,7 +170,8 @@ impl<'a> Reviewer<'a> {
         if self.version.is_assumed {
             let text = "the module declares no layout, because it is written by hand or built with \
                         the SDK of an earlier release";
-            self.review.changes.push(RowChange::new(Weight::NotChecked, text));
+            let weight = if self.version.is_service { self.doubt() } else { Weight::NotChecked };
+            self.review.changes.push(RowChange::new(weight, text));
         }
         for table in &self.version.layout.tables {
             self.table(table)?;
@@ -195,6 +201,11 @@ impl<'a> Reviewer<'a> {
             return Rigour::Assumed;
         }
         if self.circumstances.is_strict { Rigour::Strict } else { Rigour::Lenient }
+    }
+
+    /// Returns the weight of stored values of which nothing shows that they keep their meaning.
+    pub fn doubt(&self) -> Weight {
+        if self.circumstances.is_cautious { Weight::Unproven } else { Weight::NotChecked }
     }
 
     /// Returns whether the version has a table or an index with a tag.
@@ -318,12 +329,13 @@ impl<'a> Reviewer<'a> {
     ) -> (Entry, Vec<RowChange>) {
         let rigour = self.rigour(old.is_some_and(|old| old.is_assumed));
         let mut merge = Merge::new(&self.record.nodes, &self.version.layout.nodes, rigour, nodes);
+        merge.doubt = self.doubt();
         let joined = merge.entries(old.map(|old| Entry::of(&old.layout)), Some(new), "row");
         (joined, merge.changes)
     }
 
     /// Weighs rows that a version describes for the first time. After a service of release 0.4.0,
-    /// the same source does that, so no token is asked for.
+    /// the same source often does that, so it is only a doubt.
     fn unrecorded(&self, tag: u8) -> RowChange {
         let text = "the layout of its rows is not recorded";
         let is_strict = self.rigour(self.circumstances.follows_assumed_service) == Rigour::Strict;
@@ -333,7 +345,7 @@ impl<'a> Reviewer<'a> {
         if is_strict && (had_fingerprint || !self.version.predates_extension()) {
             return RowChange::unproven(text);
         }
-        RowChange::new(Weight::NotChecked, text)
+        RowChange::new(self.doubt(), text)
     }
 
     /// Weighs another name for the rows with a tag.
@@ -357,7 +369,7 @@ impl<'a> Reviewer<'a> {
             _ if is_same && is_declared => {
                 return Ok(Some(RowChange::new(Weight::Harmless, format!("it was {}", old.name))));
             }
-            Some(successor) if self.is_filled_by_hand(successor)? => Weight::NotChecked,
+            Some(successor) if self.is_filled_by_hand(successor)? => self.doubt(),
             None if self.version.is_assumed => Weight::Lost,
             _ => Weight::Misread,
         };

@@ -42,16 +42,15 @@ impl Reviewer<'_> {
                 format!("no constant in the `mod` serves its rows, which have number {}", old.tag),
             ),
             Some(new) if self.is_filled_by_hand(new)? => {
-                (Weight::NotChecked, format!("the migration moves it to number {}", new.tag))
+                (self.doubt(), format!("the migration moves it to number {}", new.tag))
             }
             Some(new) => {
                 (Weight::Misread, format!("its rows have number {}, not {}", old.tag, new.tag))
             }
             None if self.version.is_assumed => {
                 let is_new_doubt = self.circumstances.is_strict && !recorded.is_assumed;
-                // Release 0.5.0 allowed this, as in a rollback to a module that is written by hand.
                 let text = "this version does not say how it reads these rows";
-                return Ok(is_new_doubt.then(|| RowChange::new(Weight::NotChecked, text)));
+                return Ok(is_new_doubt.then(|| RowChange::new(self.doubt(), text)));
             }
             None => (Weight::Unused, "it is gone, and its rows stay stored".to_owned()),
         };
@@ -89,10 +88,15 @@ impl Reviewer<'_> {
                 self.next.abandoned.insert(tag);
             } else if self.has_rows(tag)? {
                 let text = format!("the rows with number {tag} belong to no constant in the `mod`");
+                // Only a version with an extension shows that none of its code uses the rows.
+                let is_proven = match used.of_tag(tag) {
+                    Some(_) => recorded.of_tag(tag).is_some(),
+                    None => extension.is_some(),
+                };
                 self.review.changes.push(if has_changed {
                     RowChange::unproven(text + ", and the source that may use them has changed")
                 } else {
-                    RowChange::new(Weight::NotChecked, text)
+                    RowChange::new(if is_proven { Weight::NotChecked } else { self.doubt() }, text)
                 });
             }
         }

@@ -14,7 +14,7 @@ use crate::state_machine::{
 };
 use crate::types::{
     AccountCommand, AccountName, Action, Caller, Command, Frontend, FrontendKind, Generation,
-    GranteeName, HostCommand, Outcome, RoleNames, Verifier,
+    GranteeName, HostCommand, Level, Levels, NodeId, Outcome, RoleNames, Verifier,
 };
 use crate::wasm::EntryContext;
 
@@ -491,4 +491,28 @@ fn subscribers_learn_of_changes_and_of_no_secret() {
     assert!(told.contains(&r#"drop_user {"user":"'jill'@'%'"}"#.to_owned()), "{told:?}");
     let hidden = ["native", "sha", "7, 7", "BwcH", "0707"];
     assert!(!told.iter().any(|text| hidden.iter().any(|it| text.contains(it))), "{told:?}");
+}
+
+#[test]
+fn a_password_keeps_its_fast_hash_beside_the_slow_one_only_below_level_ten() {
+    let mut cluster = Cluster::founded();
+    let both = Verifier { sha2: Bytes::from_static(b"slow"), ..verifier(7) };
+    let set_both = |user| AccountCommand::SetVerifier {
+        if_exists: false,
+        name: name(user),
+        verifier: both.clone(),
+    };
+    let has_fast_hash = |cluster: &Cluster| {
+        [100, 101].map(|user| !cluster.accounts().users()[&user].verifier.native.is_empty())
+    };
+    cluster.account(create_user("jack", &[]));
+    cluster.account(create_user("jill", &[]));
+    cluster.account(set_both("jack"));
+    assert_eq!(has_fast_hash(&cluster), [true, true]);
+
+    cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
+    cluster.host(HostCommand::ChangeEpoch { from: Level::FIRST, to: Level::TENTH });
+    assert_eq!(has_fast_hash(&cluster), [false, true]);
+    cluster.account(set_both("jill"));
+    assert_eq!(has_fast_hash(&cluster), [false, false]);
 }

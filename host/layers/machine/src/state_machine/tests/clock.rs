@@ -12,9 +12,13 @@ const DAY_US: u64 = 86_400_000_000;
 impl Cluster {
     /// Returns a cluster at the newest level, on its tenth day.
     fn timed(disk: &Disk) -> Self {
+        Self::timed_at(disk, Level::NEWEST)
+    }
+
+    fn timed_at(disk: &Disk, level: Level) -> Self {
         let mut cluster = Self::on(disk, &runtime(), &Guest::first());
         cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
-        for from in 1..Level::NEWEST.0 {
+        for from in 1..level.0 {
             let change = HostCommand::ChangeEpoch { from: Level(from), to: Level(from + 1) };
             assert_eq!(affected(&cluster.host(change)), 1);
         }
@@ -59,6 +63,33 @@ fn a_pause_outlasts_a_restart_and_keeps_the_time_before_its_first_leap() {
         assert_eq!((pause.age_us, pause.left_us), (10 * DAY_US, PAUSE_US));
         cluster.clock(ClockCommand::CountDown { since: pause.since, left_us: 0 });
         assert_eq!(cluster.timekeeping().pause, None);
+    }
+}
+
+#[test]
+fn from_level_10_on_a_job_that_only_the_leap_has_made_due_waits_for_the_end_of_the_pause() {
+    for (level, waits) in [(Level::NINTH, false), (Level::TENTH, true)] {
+        let mut cluster = Cluster::timed_at(&Disk::memory(), level);
+        let run_first_job = |cluster: &mut Cluster| {
+            let first = cluster.node.machine.view().first_job().cloned();
+            if let Some(id) = first {
+                cluster.host(HostCommand::RunJob(id));
+            }
+        };
+        cluster.send(&["qjpav"]);
+        cluster.log.time_us = 400 * DAY_US;
+        cluster.clock(ClockCommand::Pause { age_us: 9 * DAY_US, is_leap: true });
+        run_first_job(&mut cluster);
+        assert_eq!(cluster.node.value("a").is_none(), waits);
+
+        cluster.send(&["qkpbv"]);
+        run_first_job(&mut cluster);
+        assert_eq!(cluster.node.value("b"), Some("v".into()), "it was planned by the new time");
+
+        cluster.clock(ClockCommand::Confirm);
+        cluster.clock(ClockCommand::ReviewJobs);
+        run_first_job(&mut cluster);
+        assert_eq!(cluster.node.value("a"), Some("v".into()));
     }
 }
 

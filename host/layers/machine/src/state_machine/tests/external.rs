@@ -144,3 +144,74 @@ fn keys_count_only_for_the_properties_by_which_they_were_read() {
         );
     }
 }
+
+fn create_partner(name: &str) -> ExternalCommand {
+    let properties = properties("required_issuer", "two");
+    ExternalCommand::Create { if_not_exists: false, name: name.to_owned(), properties }
+}
+
+fn map(group: &str) -> ExternalCommand {
+    let (roles, group) = (vec!["db_admin".to_owned()], group.to_owned());
+    ExternalCommand::GrantRoles { revoke: false, roles, group }
+}
+
+fn drop_integration(name: &str) -> ExternalCommand {
+    ExternalCommand::Drop { if_exists: false, name: name.to_owned() }
+}
+
+/// Returns the caller whose token of an integration names a group.
+fn caller_in(cluster: &Cluster, integration: &str, group: &str) -> Caller {
+    let accounts = cluster.accounts();
+    let (integration, _) = accounts.find_integration(integration).unwrap();
+    let (subject, name, groups) = ("ada".to_owned(), "ada".to_owned(), vec![group.to_owned()]);
+    accounts.external_caller(&ExternalUser { integration, subject, name, groups }, None).unwrap()
+}
+
+fn counts(cluster: &Cluster, integration: &str, group: &str) -> bool {
+    caller_in(cluster, integration, group).roles.contains(&DB_ADMIN)
+}
+
+#[test]
+fn a_group_counts_only_for_the_provider_that_it_was_mapped_for() {
+    let mut cluster = trusting();
+    cluster.external(map("team"));
+    cluster.external(create_partner("partner"));
+    let early = caller_in(&cluster, "partner", "team");
+    assert!(early.roles.contains(&DB_ADMIN));
+
+    cluster.host(HostCommand::ChangeEpoch { from: Level::FIFTH, to: Level::TENTH });
+    cluster.external(create("portal"));
+    let all = [NAME, "portal", "partner"];
+    assert_eq!(all.map(|integration| counts(&cluster, integration, "team")), [true, true, false]);
+    assert!(!cluster.accounts().current(&early).unwrap().roles.contains(&DB_ADMIN));
+
+    let unclear = cluster.host(command(map("guests")));
+    assert!(refusal(&unclear).contains("of 'company' or of 'partner'"), "{unclear:?}");
+    let prefix = |text| ExternalCommand::Alter {
+        name: "partner".to_owned(),
+        changes: properties("group_prefix", text),
+    };
+    cluster.external(prefix("p/"));
+    cluster.external(map("p/team"));
+    assert_eq!(all.map(|it| counts(&cluster, it, "p/team")), [false, false, true]);
+    cluster.external(prefix("te"));
+    assert!(refusal(&cluster.host(command(map("team")))).contains("was mapped for 'company'"));
+
+    cluster.external(drop_integration(NAME));
+    assert!(counts(&cluster, "portal", "team"));
+    cluster.external(drop_integration("portal"));
+    cluster.external(create_partner(NAME));
+    assert!(!counts(&cluster, NAME, "team"));
+}
+
+#[test]
+fn a_first_provider_gets_the_groups_that_wait_for_it_but_none_of_a_dropped_one() {
+    let mut cluster = trusting();
+    cluster.external(map("left"));
+    cluster.external(drop_integration(NAME));
+    cluster.host(HostCommand::ChangeEpoch { from: Level::FIFTH, to: Level::TENTH });
+
+    cluster.external(map("waiting"));
+    cluster.external(create_partner("partner"));
+    assert_eq!(["left", "waiting"].map(|group| counts(&cluster, "partner", group)), [false, true]);
+}

@@ -1,6 +1,7 @@
 //! Tests of the check of a version against the layout of the stored rows.
 
 mod bank;
+mod caution;
 mod chain_versions;
 mod chains;
 mod conversions;

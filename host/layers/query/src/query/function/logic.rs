@@ -6,7 +6,7 @@ use quorate_wire::ColumnType::{Double, Int, Text};
 use quorate_wire::Value;
 
 use super::Returns::{Arguments, Fixed, Observed};
-use super::{Answer, Body, Function, MANY, double, integer, sleep, string};
+use super::{Answer, Body, Case, Function, MANY, double, integer, sleep, string};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::native("if", (3, 3), Arguments(1), "iif"),
@@ -23,7 +23,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     ),
     Function::new("least", (2, MANY), Arguments(0), Body::Strict(|a| extreme(a, Ordering::Less))),
     Function::loose("elt", (2, MANY), Fixed(Text), elt),
-    Function::loose("field", (2, MANY), Fixed(Int), field),
+    Function::loose("field", (2, MANY), Fixed(Int), |a| field(a, Case::Ignored)),
+    Function::loose("field by bytes", (2, MANY), Fixed(Int), |a| field(a, Case::Exact)),
     Function::loose("exclusive or", (2, 2), Fixed(Int), exclusive_or),
     Function::new("in wide order", (1, 1), Observed, Body::Strict(in_wide_order)),
     Function::new("sleep", (1, 1), Fixed(Int), Body::Guarded(sleep)),
@@ -85,14 +86,13 @@ fn elt(arguments: &[Value]) -> Answer {
 
 /// Returns the position of the first argument among the others, or 0. As in MySQL, NULL has no
 /// position.
-fn field(arguments: &[Value]) -> Answer {
+fn field(arguments: &[Value], case: Case) -> Answer {
     let (wanted, list) = (&arguments[0], &arguments[1..]);
     if *wanted == Value::Null {
         return Ok(Value::Int(0));
     }
     let wanted = string(wanted);
-    let found =
-        list.iter().position(|v| *v != Value::Null && string(v).eq_ignore_ascii_case(&wanted));
+    let found = list.iter().position(|v| *v != Value::Null && case.are_equal(&string(v), &wanted));
     Ok(Value::Int(found.map_or(0, |at| at as i64 + 1)))
 }
 

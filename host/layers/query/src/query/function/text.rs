@@ -4,8 +4,9 @@ use quorate_sql::LikePattern;
 use quorate_wire::ColumnType::{Int, Text};
 use quorate_wire::Value;
 
+use super::Case::{Exact, Ignored};
 use super::Returns::Fixed;
-use super::{Answer, Body, Function, MANY, VALUE_BYTES_MAX, integer, string, text};
+use super::{Answer, Body, Case, Function, MANY, VALUE_BYTES_MAX, integer, string, text};
 use crate::query::failure;
 use crate::query::guard::Guard;
 
@@ -31,16 +32,20 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::strict("ltrim", (1, 2), Text, |a| trim(a, (true, false))),
     Function::strict("rtrim", (1, 2), Text, |a| trim(a, (false, true))),
     Function::strict("replace", (3, 3), Text, replace),
-    Function::strict("locate", (2, 3), Int, locate),
-    Function::strict("instr", (2, 2), Int, |a| find(&a[1], &a[0], 1)),
-    Function::strict("find_in_set", (2, 2), Int, find_in_set),
+    Function::strict("locate", (2, 3), Int, |a| locate(a, Ignored)),
+    Function::strict("locate by bytes", (2, 3), Int, |a| locate(a, Exact)),
+    Function::strict("instr", (2, 2), Int, |a| find(&a[1], &a[0], 1, Ignored)),
+    Function::strict("instr by bytes", (2, 2), Int, |a| find(&a[1], &a[0], 1, Exact)),
+    Function::strict("find_in_set", (2, 2), Int, |a| find_in_set(a, Ignored)),
+    Function::strict("find_in_set by bytes", (2, 2), Int, |a| find_in_set(a, Exact)),
     Function::strict("starts_with", (2, 2), Int, |a| {
         Ok(string(&a[0]).starts_with(&string(&a[1])).into())
     }),
     Function::strict("ends_with", (2, 2), Int, |a| {
         Ok(string(&a[0]).ends_with(&string(&a[1])).into())
     }),
-    Function::strict("strcmp", (2, 2), Int, strcmp),
+    Function::strict("strcmp", (2, 2), Int, |a| strcmp(a, Ignored)),
+    Function::strict("strcmp by bytes", (2, 2), Int, |a| strcmp(a, Exact)),
     Function::strict("reverse", (1, 1), Text, |a| {
         Ok(string(&a[0]).chars().rev().collect::<String>().into())
     }),
@@ -54,15 +59,27 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::strict("ascii", (1, 1), Int, |a| {
         Ok(Value::Int(string(&a[0]).bytes().next().unwrap_or(0).into()))
     }),
-    Function::new("regexp_like", (2, 2), Fixed(Int), Body::Regexp),
-    Function::new("matches like", (3, 3), Fixed(Int), Body::Guarded(like)),
+    Function::new("regexp_like", (2, 2), Fixed(Int), Body::Regexp(Ignored)),
+    Function::new("regexp_like by bytes", (2, 2), Fixed(Int), Body::Regexp(Exact)),
+    Function::new(
+        "matches like",
+        (3, 3),
+        Fixed(Int),
+        Body::Guarded(|guard, a| like(guard, a, Ignored)),
+    ),
+    Function::new(
+        "matches like by bytes",
+        (3, 3),
+        Fixed(Int),
+        Body::Guarded(|guard, a| like(guard, a, Exact)),
+    ),
 ];
 
 /// The maximum length of a LIKE pattern, in bytes. Longer patterns are refused.
 const PATTERN_BYTES_MAX: usize = 4096;
 
 /// Executes `text LIKE pattern ESCAPE escape`.
-fn like(guard: &Guard, arguments: &[Value]) -> Answer {
+fn like(guard: &Guard, arguments: &[Value], case: Case) -> Answer {
     let [text, pattern, escape] = [0, 1, 2].map(|at| string(&arguments[at]));
     if pattern.len() > PATTERN_BYTES_MAX {
         let reason = format!("the pattern is longer than {PATTERN_BYTES_MAX} bytes");
@@ -72,7 +89,7 @@ fn like(guard: &Guard, arguments: &[Value]) -> Answer {
     let (Some(escape), None) = (escape.next(), escape.next()) else {
         return Err(failure::bad_argument("ESCAPE", "it needs a single character"));
     };
-    let pattern = LikePattern::new(&pattern, escape, true);
+    let pattern = LikePattern::new(&pattern, escape, case == Ignored);
     pattern.matches(&text, || guard.check()).map(Value::from)
 }
 
@@ -185,14 +202,13 @@ fn replace(arguments: &[Value]) -> Answer {
     Ok(text.replace(&from, &to).into())
 }
 
-fn locate(arguments: &[Value]) -> Answer {
-    find(&arguments[0], &arguments[1], arguments.get(2).map_or(1, integer))
+fn locate(arguments: &[Value], case: Case) -> Answer {
+    find(&arguments[0], &arguments[1], arguments.get(2).map_or(1, integer), case)
 }
 
-/// Returns the first position of `needle` in `hay` from `start` on, or 0 if there is none. Ignores
-/// case.
-fn find(needle: &Value, hay: &Value, start: i64) -> Answer {
-    let (needle, hay) = (string(needle).to_lowercase(), string(hay).to_lowercase());
+/// Returns the first position of `needle` in `hay` from `start` on, or 0 if there is none.
+fn find(needle: &Value, hay: &Value, start: i64, case: Case) -> Answer {
+    let (needle, hay) = (case.folded(needle), case.folded(hay));
     let Some(skip) = usize::try_from(start).ok().and_then(|start| start.checked_sub(1)) else {
         return Ok(Value::Int(0));
     };
@@ -203,14 +219,14 @@ fn find(needle: &Value, hay: &Value, start: i64) -> Answer {
     Ok(Value::Int(found.unwrap_or(0) as i64))
 }
 
-fn find_in_set(arguments: &[Value]) -> Answer {
+fn find_in_set(arguments: &[Value], case: Case) -> Answer {
     let (wanted, set) = (string(&arguments[0]), string(&arguments[1]));
-    let found = set.split(',').position(|item| item.eq_ignore_ascii_case(&wanted));
+    let found = set.split(',').position(|item| case.are_equal(item, &wanted));
     Ok(Value::Int(found.filter(|_| !set.is_empty()).map_or(0, |at| at as i64 + 1)))
 }
 
-fn strcmp(arguments: &[Value]) -> Answer {
-    let (a, b) = (string(&arguments[0]).to_lowercase(), string(&arguments[1]).to_lowercase());
+fn strcmp(arguments: &[Value], case: Case) -> Answer {
+    let (a, b) = (case.folded(&arguments[0]), case.folded(&arguments[1]));
     Ok(Value::Int(a.cmp(&b) as i64))
 }
 

@@ -110,6 +110,7 @@ fn take_separator(list: &mut FunctionArgumentList) -> ControlFlow<Box<Failure>, 
 impl Rewriter<'_> {
     /// Returns a call of the function `name` of [`function`], and adds the function to the plan.
     pub(super) fn apply(&mut self, name: &'static str, arguments: Vec<Expr>) -> Expr {
+        let name = self.collated(name, &Vec::from_iter(&arguments));
         self.plan.functions.insert(name);
         call(name, arguments)
     }
@@ -190,6 +191,7 @@ impl Rewriter<'_> {
 
     pub(super) fn translate(&mut self, expr: &mut Expr) -> Step {
         self.compare_wide_numbers(expr);
+        self.collate_names(expr);
         let new = match take(expr) {
             Expr::BinaryOp { left, op, right } => self.binary(*left, op, *right)?,
             Expr::UnaryOp { op, expr } => {
@@ -219,10 +221,7 @@ impl Rewriter<'_> {
                 None => *expr,
             },
             Expr::Collate { expr, collation } => {
-                let binary = collation.to_string().trim_matches('`').ends_with("bin");
-                let binary = binary || collation.to_string().contains("binary");
-                let name = if binary { "BINARY" } else { "NOCASE" };
-                Expr::Collate { expr, collation: ObjectName::from(quoted(name)) }
+                Expr::Collate { expr, collation: super::collation::translated(&collation) }
             }
             Expr::Extract { field, expr, .. } => {
                 let unit = self.text(&field.to_string());
@@ -396,9 +395,10 @@ impl Rewriter<'_> {
                 let all = std::iter::once(zone).chain(written).collect();
                 return ControlFlow::Continue(self.apply(entry.name, all));
             }
-            Body::Strict(_) | Body::Loose(_) | Body::Guarded(_) | Body::Regexp => {
-                self.plan.functions.insert(entry.name);
-                function.name = ObjectName::from(quoted(entry.name));
+            Body::Strict(_) | Body::Loose(_) | Body::Guarded(_) | Body::Regexp(_) => {
+                let name = self.collated(entry.name, &arguments(&function));
+                self.plan.functions.insert(name);
+                function.name = ObjectName::from(quoted(name));
             }
         }
         if let FunctionArguments::None = function.args {

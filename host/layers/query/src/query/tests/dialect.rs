@@ -342,3 +342,8 @@ fn quotes_in_literals_and_names_cannot_escape() {
         }
     }
 }
+
+#[test]
+fn a_no_break_space_is_a_blank_outside_of_quotes() {
+    assert_eq!(value("SELECT\u{a0}'a\u{a0}b',\u{a0}1\u{202f}FROM\u{a0}DUAL"), "a\u{a0}b|1");
+}

@@ -9,12 +9,14 @@ use std::{fs, io};
 use parking_lot::Mutex;
 
 use super::{DataDirectory, DirectoryError, Lines, read_lines, write_lines};
+use crate::config::SECRETS_FOLDER;
 use crate::storage::sync_directory;
 
 /// Prefix of the folders with data that was set aside.
 const FORMER: &str = "former-";
 /// Entries of a data directory that do not belong to one identity.
-const STAYING: [&str; 6] = ["format", "lock", "ballast", "modules", "lost+found", "obsolete"];
+const STAYING: [&str; 7] =
+    ["format", "lock", "ballast", "modules", "lost+found", "obsolete", SECRETS_FOLDER];
 /// The only key in the file of a note.
 const KEY: &str = "note";
 
@@ -29,6 +31,8 @@ pub enum Note {
     Resting,
     /// The data must be set aside.
     Obsolete,
+    /// The last start was one without `insecure`.
+    Closed,
 }
 
 impl Note {
@@ -39,6 +43,7 @@ impl Note {
             Self::Disputed => "disputed",
             Self::Resting => "resting",
             Self::Obsolete => "obsolete",
+            Self::Closed => "closed",
         }
     }
 }

@@ -10,6 +10,7 @@
 
 use crate::apply::Change;
 use crate::format::refusal::Refusal;
+use crate::state::branches::reverted::ChangeSource;
 use crate::state::command::{Action, Target};
 use crate::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
 use crate::state::lifecycle::content;
@@ -65,10 +66,11 @@ impl Change<'_> {
         edits: Vec<PublicationEdit>,
         mode: Mode,
         command: CommandId,
+        source: &ChangeSource,
     ) -> Result<(), Refusal> {
         let recording = Recording::begin(self.store, command, &edits);
         self.edit(warehouse, edits, mode)?;
-        recording.finish(self.store, warehouse);
+        recording.finish(self.store, warehouse, source);
         Ok(())
     }
 

@@ -25,10 +25,9 @@ use crate::state::{branches, moments};
 /// The forms, for the description of the module.
 pub const FORMS: [&str; 4] =
     ["CREATE BRANCH ..", "CREATE OR REPLACE BRANCH ..", "ALTER BRANCH ..", "DROP BRANCH .."];
-/// The only property of a branch, its value for a branch that stays, and its default: a week.
+/// The only property of a branch, and its default, with which the branch stays.
 const EXPIRE_AFTER: &str = "expire-after";
 pub(super) const NEVER: &str = "never";
-const DEFAULT_EXPIRY_US: u64 = 7 * 86_400_000_000;
 
 type BranchEvaluation = Result<Evaluation<BranchCommand>, Failure>;
 
@@ -55,8 +54,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchE
     let may_exist = !replaces && tokens.accept("IF NOT EXISTS");
     let (name, lake) = names(scope, tokens)?;
     let as_of = if tokens.accept("AS OF") { Some(tokens.string()?) } else { None };
-    let expiry_us =
-        if tokens.accept("PROPERTIES") { expiry(tokens)? } else { Some(DEFAULT_EXPIRY_US) };
+    let expiry_us = if tokens.accept("PROPERTIES") { expiry(tokens)? } else { None };
     let returns_version = !may_exist && tokens.accept("RETURNING VERSION");
     tokens.end()?;
 

@@ -5,6 +5,10 @@
 //! Iceberg's specification. The caller needs `SELECT`, and the file must lie in a location of the
 //! table (`state/readable.rs`).
 //!
+//! A file can have deleted rows, dropped columns, and rows that a query engine would mask. So a
+//! caller gets only the files that vended credentials or signatures would open. Administrators are
+//! exempt, because they can create a catalog around any file.
+//!
 //! A `Call` is one REST request with the state that it reads. Its `branch` or `moment` is set if
 //! the prefix names a branch or a point in time. A *warehouse* is the record of a catalog.
 
@@ -14,7 +18,9 @@ use quorate_sql::ObjectPrivilege;
 use super::path::parameter;
 use super::{Call, Evaluated, reply};
 use crate::format::folders;
+use crate::format::refusal::{Reason, Refusal};
 use crate::state::access_of;
+use crate::state::delegation::{PROPERTY, gives_keys, vends_directory};
 use crate::state::keys::WAREHOUSES;
 use crate::state::model::Kind;
 use crate::state::readable;
@@ -52,6 +58,20 @@ impl Call<'_> {
             }
             // The table has inherited the file from the main catalog.
             Some((_, Some(origin))) => readable::check(&main_access, &warehouse, &origin, &file)?,
+        }
+
+        let is_delegated = self.keys(&table).is_some_and(|keys| keys.opens(&file));
+        if !(is_delegated || vends_directory(&warehouse) || main_access.is_full()) {
+            let message = if gives_keys(&warehouse) {
+                format!("Cannot read {file}: your credentials for the table do not cover the file")
+            } else {
+                format!(
+                    "The catalog {} gives its users no access to files. Use a query engine, or ask \
+                     an administrator to set the catalog's property '{PROPERTY}' to true",
+                    warehouse.name
+                )
+            };
+            return Err(Refusal::new(Reason::Denied, message));
         }
 
         let answer = HttpAnswer::new(204)

@@ -205,8 +205,17 @@ impl Appends<'_> {
         // The counts above have only noted their unread files. Ask for all of them at once.
         // `put_off` goes on without them if the host can read them while it writes the commit's
         // files.
-        self.put_off(lists.files.need_all())?;
+        let has_all = self.put_off(lists.files.need_all())?;
         self.put_off(self.need(suspects.iter().filter(|one| !lists.files.awaits(&one.url))))?;
+
+        // A list that is only late must not switch the check off, so the store is asked again. That
+        // read has no size limit, so it is left out for tables that never had a readable list, and
+        // for the small shares of a large transaction.
+        let is_unchecked = appended.as_ref().is_some_and(|it| it.unchecked > 0);
+        let has_real_lists = !lists.known.is_empty();
+        if has_all && is_unchecked && has_real_lists && self.company.tables <= COUNTED_TABLES_MAX {
+            lists.files.settle()?;
+        }
         Ok(CheckedLists { appended, deletes })
     }
 }

@@ -129,7 +129,7 @@ impl<'a> Files<'a> {
     }
 
     /// Finds out whether the first absent file is really missing, or whether its store was only
-    /// slow. A rebase calls this before it gives up on an append.
+    /// slow. A rebase or a check calls this before it gives up on an append.
     ///
     /// The file is requested again, this time not as optional, so that a slow store fails the
     /// request. A request does that for only one file, because only the host's limit bounds the
@@ -140,7 +140,7 @@ impl<'a> Files<'a> {
         };
         if self.scope.documents.iter().any(|document| self.reads(&document.location) > 1) {
             let message = format!(
-                "The append cannot be merged now, because the store has not given {url} in time. \
+                "The append cannot be checked now, because the store has not given {url} in time. \
                  Nothing was changed. Send the same request again"
             );
             return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));

@@ -163,8 +163,7 @@ impl Inspection {
 
     /// Compares the list of the new head, `lists[0]`, with that of the old head, `lists[1]`.
     fn difference(&self, manifest_reader: &mut ManifestReader<'_>) -> Result<Difference, String> {
-        let lists =
-            self.lists.as_ref().ok_or("a snapshot is encrypted, or has no manifest list")?;
+        let lists = self.lists.as_ref().ok_or(super::UNLISTED)?;
         let before =
             lists.get(1).map(|list| manifest_reader.names(list)).transpose()?.unwrap_or_default();
 

@@ -35,6 +35,7 @@ use crate::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
 use crate::prepare::foreign::named_folders;
 use crate::state::owners::path_owners::{LocatedFile, PathOwner, PathOwners};
 use crate::state::readable::reads_all;
+use crate::state::rules::rows::ENCRYPTION_KEY;
 
 /// The number of documents that the host reads for a request, if all but a few are optional. Some
 /// engines write one manifest for each append, so one table may take all of these reads.
@@ -61,9 +62,8 @@ const LATE_MAX: usize = 2;
 /// The number of files in one round that are read past the host's cache. The host limits the number
 /// of such reads.
 const UNCACHED_MAX: usize = 256;
-/// The first bytes of a file in Iceberg's standard encryption, and the property that turns it on.
+/// The first bytes of a file in Iceberg's standard encryption.
 const ENCRYPTED_MAGIC: &[u8] = b"AGS1";
-const ENCRYPTION_KEY: &str = "encryption.key-id";
 
 pub(in crate::prepare) struct ManifestReader<'a> {
     scope: &'a Scope<'a>,

@@ -4,7 +4,7 @@
 //! rows after the review, and the purge of another table or the end of another branch would delete
 //! the file. So a file in the location of another table or branch refuses the merge, and a file
 //! outside of all locations gets a warning. If files cannot be checked, there is a *doubt*: a
-//! warning, or a refusal under `rule.unknown-rows`.
+//! refusal, or a warning if `rule.unknown-rows` says so.
 //!
 //! `PathOwner` says whose folder a file lies in. Its variants are ordered: those up to `Shared` are
 //! folders that the table has or names, and `Unowned`, `Unknown` and `Foreign` follow. `name_of`
@@ -26,13 +26,13 @@ use crate::format::metadata::{Error, Table};
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::short;
 use crate::prepare::Scope;
-use crate::prepare::rows::RowChange;
 use crate::prepare::rows::manifest_reader::{ManifestReader, READS_MAX, file_name};
+use crate::prepare::rows::{RowChange, UNLISTED};
 use crate::state::branches::Branched;
 use crate::state::keys::{NAMESPACES, OWNERS};
 use crate::state::owners::path_owners::{PathOwner, PathOwners};
 use crate::state::rules::Switches;
-use crate::state::rules::rows::is_strict;
+use crate::state::rules::rows::{UNKNOWN, is_strict};
 
 /// The greatest number of lists that are read for new snapshots, and for the older snapshots on
 /// which the new ones build.
@@ -87,6 +87,8 @@ struct OutsideFiles {
     /// The first reason why files cannot be checked, and whether it concerns the head of a branch
     /// or tag. Such a reason replaces any other, because only it can refuse the merge.
     doubt: Option<(String, bool)>,
+    /// True if the change names manifest lists, but none that the catalog can read.
+    lacks_lists: bool,
 }
 
 impl OutsideFiles {
@@ -197,6 +199,7 @@ impl Scope<'_> {
         manifest_reader.fetch(sized(&parents).chain(sized(&lists)))?;
         let mut sums = BTreeMap::new();
         let (new, gone) = difference(manifest_reader, (&lists, &parents), &mut sums, found);
+        found.lacks_lists = !lists.iter().any(|list| sums.contains_key(&list.path));
         manifest_reader.fetch(sized(&new))?;
 
         let mut first_pass = OutsideFiles::default();
@@ -251,7 +254,7 @@ impl Scope<'_> {
         table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
         manifest_reader: &ManifestReader<'_>,
-        OutsideFiles { foreign, outside, doubt }: OutsideFiles,
+        OutsideFiles { foreign, outside, doubt, lacks_lists }: OutsideFiles,
     ) -> Result<Vec<String>, Refusal> {
         let shows_folders = self.shows_folders(table_merge, change, manifest_reader);
         let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
@@ -281,8 +284,16 @@ impl Scope<'_> {
             change.warehouse,
             NAMESPACES.get(self.store, &change.namespace),
         );
-        if is_current && is_strict(&switches, &change.old.unwrap_or(change.new).properties) {
-            let message = format!("rule.unknown-rows refuses the merge, because {text}");
+        let own = &change.old.unwrap_or(change.new).properties;
+
+        // Scripts commit lists that they never write. `refuse_lost` has refused a list that a real
+        // table has lost, so the others pass unless somebody has set the rule.
+        let is_exempt = lacks_lists && switches.value(own, UNKNOWN.property).is_none();
+        if is_current && is_strict(&switches, own) && !is_exempt {
+            let message = format!(
+                "rule.unknown-rows refuses the merge, because {text}. To merge unchecked files, \
+                 set that property to warn in main"
+            );
             return Err(Refusal::new(Reason::Forbidden, message));
         }
         Ok(outside.into_iter().chain([text]).collect())
@@ -327,7 +338,7 @@ fn snapshots(
     let mut lists = Vec::new();
     for (snapshot, is_current) in tips {
         match snapshot.list() {
-            None => found.doubt("a snapshot is encrypted, or has no manifest list", is_current),
+            None => found.doubt(UNLISTED, is_current),
             Some(path) if lists.len() < LISTS_MAX => {
                 lists.push(ManifestSource::list(path, is_current))
             }

@@ -520,7 +520,8 @@ pub fn order(
 /// Checks that the caller may work for all catalogs.
 ///
 /// # Errors
-/// Fails unless the caller may do everything with the objects of all catalogs, or has `OPERATE`.
+/// Fails unless the caller may do everything with the objects of all catalogs, or has `MAINTAIN`
+/// or `OPERATE`.
 pub fn check_worker(access: &Access<'_>) -> Result<(), Denied> {
-    if access.maintains() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
+    if access.maintains() { Ok(()) } else { access.check_system(SystemPrivilege::Maintain) }
 }

@@ -24,7 +24,7 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
 use crate::shared::grants::Access;
 use crate::state::access_of;
-use crate::state::branches::{self, Branch, Branched};
+use crate::state::branches::{self, Branch, Branched, reverted};
 use crate::state::merge::Review;
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{Database, Placed};
@@ -168,6 +168,7 @@ impl MergePlan {
             return Err(Refusal::new(Reason::Denied, message));
         }
 
+        reverted::check(access.store, branch)?;
         for step in &self.steps {
             if let Some(why) = &step.conflict {
                 return Err(step.refusal(Reason::Conflict, why));

@@ -20,6 +20,10 @@ use crate::shared::keys::tag;
 /// The footprints by LSN, number of the command, and id of the table, view or database.
 pub const FOOTPRINTS: Table<(u64, u64, u64), Footprint> = Table::new(tag::FOOTPRINTS);
 
+/// The ids of merged branches, by the id of a changed table or view and the LSN of the merge. Such
+/// a row lasts as long as the footprint of that merge.
+pub const MERGED_OBJECTS: Table<(u64, u64), u64> = Table::new(tag::MERGED_OBJECTS);
+
 /// The trace of one command on one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Footprint {
@@ -98,5 +102,8 @@ pub(crate) fn remove(store: &mut dyn WriteStore, lsn: u64, id: u64) {
             FOOTPRINTS.delete(store, &(lsn, command.number, id));
         }
         limit = Some(command.number);
+    }
+    if MERGED_OBJECTS.contains(store, &(id, lsn)) {
+        MERGED_OBJECTS.delete(store, &(id, lsn));
     }
 }

@@ -15,11 +15,12 @@ use quorate_guest::{ReadStore, WriteStore};
 use super::fingerprint;
 use super::plan::Placed;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, tag};
+use crate::state::branches::reverted::{self, ChangeSource};
 use crate::state::command::{Action, Target};
 use crate::state::keys::{self, NAMESPACES, OBJECTS};
 use crate::state::moments::{UNDO, undo};
 use crate::state::publication::{PortableChange, PublicationEdit};
-pub use crate::state::records::footprints::{CommandId, FOOTPRINTS, Footprint};
+pub use crate::state::records::footprints::{CommandId, FOOTPRINTS, Footprint, MERGED_OBJECTS};
 
 /// The objects that some edits are about to change.
 pub(crate) struct Recording {
@@ -49,7 +50,7 @@ impl Recording {
     }
 
     /// Stores the footprints after the edits have run.
-    pub fn finish(self, store: &mut dyn WriteStore, warehouse: u64) {
+    pub fn finish(self, store: &mut dyn WriteStore, warehouse: u64, source: &ChangeSource) {
         let Self { command, mut known, first_new } = self;
 
         // The same counter also numbers other things, such as the histories of tables.
@@ -59,6 +60,11 @@ impl Recording {
                 known.insert(key, false);
             }
         }
+
+        // A database that comes back gets a new id, so only tables and views can be followed.
+        let objects = known.keys().filter(|key| key[0] == tag::LAKE_OBJECTS);
+        let objects = Vec::from_iter(objects.map(|key| undo::id_in(key)));
+        reverted::record(store, (warehouse, command.lsn), source, &objects);
 
         for (key, is_preceded) in known {
             let id = undo::id_in(&key);

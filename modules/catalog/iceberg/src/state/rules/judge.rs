@@ -174,7 +174,9 @@ impl Judge {
         }));
 
         let is_on = |rule: FullRule| rule.setting(switches.value(own, rule.property)).is_some();
-        self.has_rules = !bound.is_empty() || super::all().any(is_on);
+        // `rule.unknown-rows` is on by default, and forbids nothing by itself.
+        let mut rules = super::all().filter(|rule| rule.property != super::rows::UNKNOWN.property);
+        self.has_rules = !bound.is_empty() || rules.any(is_on);
 
         // If the command carries the same consent, these bindings have accepted it in its
         // evaluation.

@@ -14,9 +14,7 @@ use quorate_guest::codec;
 
 use super::json::InputExtras;
 use super::judge::plain;
-use super::{
-    FullCase, FullRule, OFF, Objection, Operation, RuleFunction, SwitchValues, Switches, WARN,
-};
+use super::{FullCase, FullRule, OFF, Objection, Operation, RuleFunction, SwitchValues, Switches};
 use crate::format::appends::name_of;
 use crate::format::metadata::properties::ROW_CONDITION;
 use crate::format::refusal::{Reason, Refusal};
@@ -39,11 +37,15 @@ pub const ROWS: FullRule = FullRule {
 /// Required columns have no NULL.
 pub const NOT_NULL: FullRule = switch("rule.not-null", "on");
 /// Says what happens if the statistics do not decide the two rules above. Without a value, the
-/// change passes with a warning.
-const UNKNOWN: FullRule = switch("rule.unknown-rows", "refuse");
+/// change is refused. The same holds for the other checks that need a table's manifests.
+pub const UNKNOWN: FullRule =
+    FullRule { by_default: || true, ..switch("rule.unknown-rows", "refuse") };
 /// Bound rules get the statistics of new rows.
 pub const STATISTICS: FullRule = switch("rule.row-statistics", "on");
 pub const RULES: [FullRule; 4] = [ROWS, NOT_NULL, UNKNOWN, STATISTICS];
+
+/// The property that turns on Iceberg's standard encryption, which hides manifests from checks.
+pub const ENCRYPTION_KEY: &str = "encryption.key-id";
 
 /// The findings on all rows of a table that moves.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,6 +93,14 @@ impl FullRule {
 /// Returns whether an unknown verdict refuses a change of a table with its `own` properties.
 pub fn is_strict(switches: &Switches<'_>, own: &Properties) -> bool {
     UNKNOWN.setting(switches.value(own, UNKNOWN.property)).is_some_and(|it| !it.warns)
+}
+
+/// Returns whether a row check refuses a change of a table if the verdict is unknown.
+pub fn refuses_unknown(switches: &Switches<'_>, own: &Properties) -> bool {
+    let refuses = |rule: &FullRule| {
+        rule.setting(switches.value(own, rule.property)).is_some_and(|it| !it.warns)
+    };
+    is_strict(switches, own) && [ROWS, NOT_NULL].iter().any(refuses)
 }
 
 /// Returns a digest of the checks that tables inherit in a place, if any is on.
@@ -176,7 +186,7 @@ pub(super) fn objections(
         }
 
         let setting = || rule.setting(value);
-        let unknown = || UNKNOWN.setting(switches.value(own, UNKNOWN.property).or(Some(WARN)));
+        let unknown = || UNKNOWN.setting(switches.value(own, UNKNOWN.property));
         if let Verdict::BrokenBy(_, found) = &verdict {
             values.insert(rule.property.to_owned(), found.clone());
         }

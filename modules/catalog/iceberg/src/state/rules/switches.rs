@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use quorate_guest::ReadStore;
 use quorate_sql::ObjectPrivilege;
 
+use super::rows::{NOT_NULL, ROWS, UNKNOWN};
 use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
@@ -248,10 +249,18 @@ impl<'a> Switches<'a> {
             check_alter(access, property, on, &dotted(&namespace.levels, None))?;
         }
 
-        if is_weaker(property, Some(new), properties.get(property).map(String::as_str)) {
-            return check_alter(access, property, Securable::catalog(*id), catalog);
+        let outermost = properties.get(property).map(String::as_str);
+        if !is_weaker(property, Some(new), outermost) {
+            return Ok(());
         }
-        Ok(())
+
+        // No place has set the default of `rule.unknown-rows`. But a weaker value opens a way
+        // around the row checks, so it needs the privileges that would end these.
+        if property == UNKNOWN.property && outermost.is_none() {
+            self.check_end(access, ROWS.property)?;
+            return self.check_end(access, NOT_NULL.property);
+        }
+        check_alter(access, property, Securable::catalog(*id), catalog)
     }
 }
 

@@ -4,6 +4,7 @@ use quorate_sql::quote_string;
 use serde_json::{Value, json};
 
 use super::{Draft, Lake, set};
+use crate::iceberg::client::JACK;
 
 /// Returns a table with ten rows in data files. Its totals deny any delete file.
 fn ten_rows(has_deletes: bool) -> Lake {
@@ -117,6 +118,22 @@ fn a_worker_commits_only_a_fresh_replace_and_only_during_its_merge() {
     assert_eq!(lake.rows(), [10, 10]);
     lake.client.run_for_jack(&["GRANT ALL ON TABLE lake.shop.orders TO USER jack"]);
     for statement in [&apply(0, &merge), "OFFER ENGINE 'w' FOR NONE"] {
-        assert!(lake.client.sql_refused(statement).contains("OPERATE"));
+        assert!(lake.client.sql_refused(statement).contains("MAINTAIN"));
     }
+}
+
+#[test]
+fn a_worker_compacts_with_the_privileges_to_maintain_and_to_insert() {
+    let mut lake = ten_rows(false);
+    lake.client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()").unwrap();
+    let task = lake.client.harness.follow_up().unwrap().replace("WAIT FOR ", "");
+    let merge = replace(&mut lake, 10, counts(10, 10));
+    let commit = quote_string(&lake.write(&merge).to_string());
+
+    lake.client.run_for_jack(&["GRANT INSERT, ALTER ON ALL TABLES IN CATALOG lake TO USER jack"]);
+    lake.client.harness.accounts.grant("MAINTAIN", JACK);
+    lake.client.harness.text("CLAIM TASK").unwrap();
+    lake.client.harness.text(&format!("APPLY {task} LEASE 1 AGE 0 {commit}")).unwrap();
+    lake.client.run_as_root(&[]);
+    assert_eq!(lake.rows(), [10, 10]);
 }

@@ -44,7 +44,6 @@ impl Lake {
     fn checked(is_merging: bool) -> Self {
         let mut lake = Self::new(2, is_merging);
         lake.rule("rows", "id >= 0");
-        lake.rule("unknown-rows", "refuse");
         lake
     }
 

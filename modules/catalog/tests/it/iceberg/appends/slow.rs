@@ -58,3 +58,13 @@ fn a_late_file_is_read_again_and_several_ask_the_client_to_repeat() {
     lake.client.harness.documents.remove(parent);
     assert_eq!(with_late(&lake, &request, &[]), Some(409));
 }
+
+#[test]
+fn a_late_list_does_not_let_an_append_lose_rows() {
+    let mut lake = Lake::new(2, false);
+    lake.append(5);
+    let mut faulty = lake.draft(1);
+    faulty.entries.truncate(1);
+    let request = lake.request(&faulty);
+    assert_eq!(with_late(&lake, &request, &[faulty.list()]), Some(400));
+}

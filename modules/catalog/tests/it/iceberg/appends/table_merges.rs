@@ -302,6 +302,8 @@ fn a_restore_undoes_a_merge_and_no_append_builds_on_the_undone_rows() {
     let before = lake.ancestors();
     lake.dev().swap_files("overwrite", 2);
     lake.merge(MERGE);
+    // The merged branch itself could not be merged again at all.
+    lake.run("CREATE OR REPLACE BRANCH dev ON CATALOG lake");
     lake.run("RESTORE CATALOG lake TO 'good'");
     assert_eq!(lake.ancestors(), before);
     lake.dev().insert(3);

@@ -61,7 +61,13 @@ fn a_deletion_vector_that_silently_replaces_another_is_counted_from_its_list() {
             "added-position-deletes": vector.to_string(),
             "total-position-deletes": total.to_string(),
         });
-        assert_eq!(lake.send(&draft), 200);
+        let request = lake.request(&draft);
+        if vector > 0 {
+            // The next delete must be able to read this manifest.
+            let manifest = quorate_avro::manifests::sketch(&[]).unwrap();
+            lake.client.harness.documents.put(&draft.entries[0].path, manifest);
+        }
+        assert_eq!(lake.client.send(&request).status, 200);
         trips.push(lake.trips().join(", "));
     }
     // A delete also reads its parent's list and the changed manifests, to find lost vectors.

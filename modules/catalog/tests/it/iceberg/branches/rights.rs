@@ -114,7 +114,8 @@ fn a_weak_user_stages_a_table_in_the_folder_that_its_database_shows() {
 
 #[test]
 fn the_console_reads_the_files_of_a_table_on_both_sides_and_no_others() {
-    let mut client = jack(&[SELECT, OPEN]);
+    let vending = "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')";
+    let mut client = jack(&[SELECT, OPEN, vending]);
     client.done("POST", &on_dev(TABLES), &new_table("own"));
     client.run_as_root(&[]);
     let own = on_dev(TABLES) + "/own";

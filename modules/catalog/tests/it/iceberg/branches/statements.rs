@@ -85,9 +85,19 @@ fn a_wrong_statement_says_why_and_changes_nothing() {
 }
 
 #[test]
-fn a_branch_expires_a_week_after_its_last_change_unless_it_is_told_to_stay() {
+fn a_branch_with_unmerged_rows_stays_unless_it_has_an_expiry() {
+    let mut client = with_branch(1);
+    grow(&mut client, &on_dev(ORDERS), 2);
+    client.pass(400 * DAY_US);
+    assert_eq!(column(&mut client, SHOW, 6), ["never"]);
+    assert_eq!(snapshots(&mut client, &on_dev(ORDERS)), [1, 2]);
+}
+
+#[test]
+fn a_branch_expires_the_given_time_after_its_last_change() {
     let mut client = with_branch(1);
     client.run_as_root(&[
+        "CREATE OR REPLACE BRANCH dev ON CATALOG lake PROPERTIES ('expire-after' = '7d')",
         r#"CREATE BRANCH kept ON CATALOG lake PROPERTIES ("expire-after" = "never")"#,
     ]);
     client.pass(6 * DAY_US);

@@ -158,7 +158,8 @@ fn a_table_owns_one_folder_for_all_its_merges_and_its_readers_get_the_files() {
     folders.retain(|row| row.starts_with("EARLIER"));
     assert_eq!(folders, [format!("EARLIER {} 1 OWN", first.rsplit_once('/').unwrap().0)]);
     client.check();
-    client.run_for_jack(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
+    let vending = "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')";
+    client.run_for_jack(&[vending, "GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
     let file = quorate_guest::percent_encode(format!("{first}/data/1.parquet").as_bytes());
     assert_eq!(client.get(&format!("{ORDERS}/file-access?location={file}")).status, 204);
 }

@@ -12,7 +12,7 @@ fn use_all(client: &mut Client, suffix: &str) {
     client.commit(files(500));
     client.commit(files(600));
     for statement in [
-        "CREATE BRANCH branch# ON CATALOG lake",
+        "CREATE BRANCH branch# ON CATALOG lake PROPERTIES ('expire-after' = '7d')",
         "CREATE DATABASE lake.db#",
         "CREATE TABLE lake.db#.kept (id INT)",
         "CREATE TABLE lake.db#.dropped (id INT)",
@@ -41,7 +41,7 @@ fn use_all(client: &mut Client, suffix: &str) {
 fn after_a_leap() -> (Client, u64) {
     let mut client = maintained();
     client.sql("ALTER CATALOG lake SET ('history.retention' = '7d')");
-    client.sql(branches::CREATE);
+    client.sql(&format!("{} PROPERTIES ('expire-after' = '7d')", branches::CREATE));
     use_all(&mut client, "1");
     let right_us = client.harness.time_us;
     client.harness.store.pause_deletion(Some(right_us));
@@ -131,7 +131,7 @@ fn mending_leaves_no_row_job_or_table_in_the_future() {
 fn only_an_operator_mends_times() {
     let mut client = maintained();
     client.run_for_jack(&[]);
-    assert!(client.sql_refused("MEND TIMES").contains("OPERATE"));
+    assert!(client.sql_refused("MEND TIMES").contains("MAINTAIN"));
     client.run_as_root(&[]);
     assert!(client.sql_refused("MEND TIMES FROM 'é1'").contains("Leave it out"));
 }

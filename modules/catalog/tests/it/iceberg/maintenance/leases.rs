@@ -154,7 +154,7 @@ fn wrong_statements_of_workers_change_nothing() {
     for statement in
         ["CLAIM TASK", "RENEW TASK 1 LEASE 1", "RUN TASK 1 LEASE 1", "PAUSE MAINTENANCE"]
     {
-        assert!(client.sql_refused(statement).contains("OPERATE"), "{statement}");
+        assert!(client.sql_refused(statement).contains("MAINTAIN"), "{statement}");
     }
     assert!(client.sql_refused("WAIT FOR TASK 1").contains("There is no task 1"));
     for relation in ["maintenance", "maintenance_counts", "table_health"] {

@@ -249,7 +249,7 @@ fn only_a_worker_with_a_running_attempt_reads_and_notes() {
     assert_eq!(it.client.sql(&long)[0], "CUT");
     it.note(&format!("STRAYS '{LAKE}/{}'", "x".repeat(100_000)));
     it.client.log_in(JACK);
-    refused(&mut it.client, "OPERATE");
+    refused(&mut it.client, "MAINTAIN");
     it.client.run_as_root(&["PAUSE MAINTENANCE"]);
     refused(&mut it.client, "paused");
     it.client.sql("RESUME MAINTENANCE");

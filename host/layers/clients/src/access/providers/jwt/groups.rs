@@ -70,7 +70,7 @@ impl Jwt<'_> {
             }
             Lack::Grant => format!(
                 "no group in the token's claim '{field}', {claim}, has a role; compare them, after \
-                 any group_prefix, with SHOW EXTERNAL GROUPS"
+                 any group_prefix, with the groups of this integration in SHOW EXTERNAL GROUPS"
             ),
         }
     }

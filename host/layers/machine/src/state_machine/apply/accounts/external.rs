@@ -11,9 +11,10 @@ use quorate_wire::{Codec, errors};
 
 use super::grants::change_list;
 use super::{ACCOUNT_NAME_BYTES_MAX, check_grants, check_length, failed, refuse, refuse_with};
+use crate::state_machine::accounts::has_same_provider;
 use crate::state_machine::apply::host::{Halt, Host};
 use crate::state_machine::keys;
-use crate::types::{ExternalCommand, Group, Integration, Properties, Published};
+use crate::types::{ExternalCommand, Feature, Group, Integration, Properties, Published};
 
 /// Maximum number of security integrations in a cluster. Further ones are refused.
 const INTEGRATIONS_MAX: usize = 64;
@@ -24,11 +25,17 @@ const INTEGRATION_BYTES_MAX: usize = 256 << 10;
 const GROUPS_MAX: usize = 4096;
 /// Longest name of a group, in bytes. A longer one is refused.
 const GROUP_BYTES_MAX: usize = 512;
-/// The properties that say where keys come from. If one changes, the known keys no longer count.
-const KEY_SOURCES: [&str; 3] = ["required_issuer", "jwks_url", "jwks"];
 
 impl Host<'_> {
     pub(super) fn change_external(&mut self, command: ExternalCommand) -> Result<u64, Halt> {
+        let changed = self.run_external(command)?;
+        if self.registry.level.has(Feature::GroupsOfProviders) {
+            self.map_groups();
+        }
+        Ok(changed)
+    }
+
+    fn run_external(&mut self, command: ExternalCommand) -> Result<u64, Halt> {
         let accounts = Arc::clone(&self.registry.accounts);
         match command {
             ExternalCommand::GrantRoles { revoke, roles, group } => {
@@ -45,8 +52,7 @@ impl Host<'_> {
                     accounts.find_integration(&name).ok_or_else(|| none("ALTER", &name))?;
                 let mut new =
                     Integration { properties: old.properties.with(&changes), ..old.clone() };
-                if KEY_SOURCES.iter().any(|key| new.properties.get(key) != old.properties.get(key))
-                {
+                if !has_same_provider(&new, old) {
                     new.published = Published::default();
                 }
                 self.replace_integration(id, old, new)
@@ -54,8 +60,11 @@ impl Host<'_> {
             ExternalCommand::Drop { if_exists, name } => match accounts.find_integration(&name) {
                 Some((id, _)) => {
                     self.overlay.delete(keys::integration(id));
-                    self.accounts_mut().set_integration(id, None);
                     self.drop_users_of(&name);
+                    if self.registry.level.has(Feature::GroupsOfProviders) {
+                        self.leave_groups(id);
+                    }
+                    self.accounts_mut().set_integration(id, None);
                     Ok(1)
                 }
                 None if if_exists => Ok(0),
@@ -93,6 +102,85 @@ impl Host<'_> {
                 self.set_group(*id, Group { name: name.clone(), roles: Vec::new() });
             }
         }
+    }
+
+    /// Passes the groups of an integration that is dropped to another one of the same provider, or
+    /// else removes them. So no later provider inherits their roles.
+    fn leave_groups(&mut self, dropped: u64) {
+        let accounts = Arc::clone(&self.registry.accounts);
+        let mut others = accounts.integrations().keys().filter(|id| **id != dropped);
+        let heir = others.find(|id| accounts.share_provider(**id, dropped));
+
+        for (id, Group { name, .. }) in accounts.groups() {
+            if accounts.integration_of_group(*id) != Some(dropped) {
+                continue;
+            }
+            match heir {
+                Some(heir) => self.map_group(*id, *heir),
+                None => self.set_group(*id, Group { name: name.clone(), roles: Vec::new() }),
+            }
+        }
+    }
+
+    /// Maps each group without an integration for the oldest one that its name can mean. A group
+    /// that has got its roles before its integration exists counts for nobody until then.
+    fn map_groups(&mut self) {
+        let accounts = Arc::clone(&self.registry.accounts);
+        for (id, Group { name, .. }) in accounts.groups() {
+            if accounts.integration_of_group(*id).is_none()
+                && let Some(oldest) = accounts.integrations_naming(name).first()
+            {
+                self.map_group(*id, *oldest);
+            }
+        }
+    }
+
+    /// Maps the groups of a lower level. Removes those that no integration can name: a dropped one
+    /// may have left them behind.
+    pub(super) fn map_earlier_groups(&mut self) {
+        self.map_groups();
+        let accounts = Arc::clone(&self.registry.accounts);
+        for (id, Group { name, .. }) in accounts.groups() {
+            if accounts.integration_of_group(*id).is_none() {
+                self.set_group(*id, Group { name: name.clone(), roles: Vec::new() });
+            }
+        }
+    }
+
+    fn map_group(&mut self, group: u64, integration: u64) {
+        self.put(keys::group_integration(group), integration.pack());
+        self.accounts_mut().map_group(group, integration);
+    }
+
+    /// Checks that the name of a group that gets roles can mean only one provider, which is the one
+    /// that the group is mapped for.
+    fn check_provider(&self, group: &str) -> Result<(), Halt> {
+        let accounts = &self.registry.accounts;
+        let naming = accounts.integrations_naming(group);
+        let Some(&oldest) = naming.first() else { return Ok(()) };
+        let is_foreign = |id: &u64| !accounts.share_provider(*id, oldest);
+        let name_of = |id: u64| &accounts.integrations()[&id].name;
+        let mapped_for =
+            accounts.find_group(group).and_then(|(id, _)| accounts.integration_of_group(id));
+
+        let reason = if let Some(other) = naming.iter().copied().find(is_foreign) {
+            format!(
+                "it could be a group of '{}' or of '{}'; give one of these integrations a \
+                 group_prefix",
+                name_of(oldest),
+                name_of(other)
+            )
+        } else if let Some(own) = mapped_for.filter(is_foreign) {
+            format!(
+                "it was mapped for '{}', and its name now means a group of '{}'; revoke its roles \
+                 first",
+                name_of(own),
+                name_of(oldest)
+            )
+        } else {
+            return Ok(());
+        };
+        Err(failed("GRANT", format_args!("external group '{group}'"), &reason))
     }
 
     fn create_integration(
@@ -152,6 +240,9 @@ impl Host<'_> {
             return Err(refuse_with(errors::ACCOUNT_OPERATION_FAILED, "a group needs a name"));
         }
         let changed = self.roles_to_grant(names, "Can not granted/revoke role to/from group")?;
+        if !revoke && self.registry.level.has(Feature::GroupsOfProviders) {
+            self.check_provider(&name)?;
+        }
         let found = self.registry.accounts.find_group(&name);
         let (id, before) = found.map(|(id, group)| (id, group.roles.clone())).unzip();
         let before = before.unwrap_or_default();
@@ -172,6 +263,9 @@ impl Host<'_> {
     fn set_group(&mut self, id: u64, group: Group) {
         if group.roles.is_empty() {
             self.overlay.delete(keys::group(id));
+            if self.registry.level.has(Feature::GroupsOfProviders) {
+                self.overlay.delete(keys::group_integration(id));
+            }
         } else {
             self.put(keys::group(id), group.pack());
         }

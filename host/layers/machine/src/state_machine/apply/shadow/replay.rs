@@ -172,7 +172,7 @@ impl Shadow {
 
         self.registry.rules.change(overlay, &description.name, &rules);
         if !changes.is_empty() {
-            jobs::change(self.registry.place_mut(self.beside.as_deref()), overlay, changes, at)?;
+            jobs::change(&mut self.registry, self.beside.as_deref(), overlay, changes, at)?;
         }
         Ok((tried, events))
     }

@@ -211,6 +211,30 @@ versions! {
         }
     }
 
+    private () 1, 7; { const ROWS: Table<u32, u64> = Table::new(1); }
+    shown () 1, 7; { #[table(id)] const ROWS: Table<u32, u64> = Table::new(1); }
+    guarded (guarded = true) 1, 7; { #[table(id)] const ROWS: Table<u32, u64> = Table::new(1); }
+    own_rows () 1, 7; {
+        #[table(id, visible = |context, _, user| *user == context.caller.id)]
+        const ROWS: Table<u32, u64> = Table::new(1);
+    }
+    all_rows () 1, 7; {
+        #[table(id, visible = |_, _, _| true)]
+        const ROWS: Table<u32, u64> = Table::new(1);
+    }
+    guarded_rows (guarded = true) 1, 7; {
+        #[table(id, visible = |_, _, _| true)]
+        const ROWS: Table<u32, u64> = Table::new(1);
+    }
+    rewrites_by_hand (schema = 2, migrates_from = [1]) 1, ByHand { cents: Money(1) }; {
+        const ROWS: Table<u32, ByHand> = Table::new(1);
+        #[migrate]
+        fn again(store: &mut dyn WriteStore, _: u32, _: Option<&[u8]>) -> Stepped {
+            Vec::from_iter(ROWS.iter(store)).iter().for_each(|(id, row)| ROWS.put(store, id, row));
+            Ok(None)
+        }
+    }
+
     pays () 1, PLAIN; {
         const ROWS: Table<u32, Plain> = Table::new(1);
         pub fn order(store: &mut dyn WriteStore) {
@@ -235,7 +259,7 @@ versions! {
 
 impl Bank {
     /// Returns a bank at a level, in which a version has stored its row.
-    fn filled_at(level: Level, version: &str) -> Self {
+    pub(super) fn filled_at(level: Level, version: &str) -> Self {
         let mut bank = Self::on(runtime(), level);
         bank.activate(version, Approval::None).unwrap();
         bank.run("CALL fill()".into()).unwrap();
@@ -262,7 +286,7 @@ impl Bank {
 
     /// Asserts that a version needs the token, and activates it.
     #[track_caller]
-    fn assert_asks(&mut self, version: &str, approval: Approval, reason: &str) {
+    pub(super) fn assert_asks(&mut self, version: &str, approval: Approval, reason: &str) {
         let refusal = self.activate(version, approval).expect_err(version);
         assert!(refusal.contains(reason) && refusal.contains("BREAKING"), "{refusal}");
         assert_eq!(self.activate(version, Approval::Token), Ok(()));

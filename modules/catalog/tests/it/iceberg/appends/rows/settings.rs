@@ -10,6 +10,8 @@ fn alter(name: &str, value: &str) -> String {
 fn the_user_chooses_what_each_verdict_means() {
     let mut lake = Lake::new(2, false);
     lake.rule("rows", "id >= 0");
+    assert_eq!((lake.add(without_statistics()), lake.warnings()), (UNKNOWN, 0));
+    lake.rule("unknown-rows", "warn");
     assert_eq!((lake.add(without_statistics()), lake.warnings()), (HOLDS, 1));
     lake.rule("unknown-rows", "off");
     assert_eq!((lake.add(without_statistics()), lake.warnings()), (HOLDS, 1));
@@ -164,4 +166,38 @@ fn a_column_that_takes_a_checked_name_is_checked_whole() {
     lake.client.run_as_root(&[&alter("rows", "amount >= 0 AND name IS NOT NULL")]);
     let why = lake.client.sql_refused("ALTER TABLE lake.shop.orders RENAME COLUMN id TO amount");
     assert!(why.contains("rows break amount >= 0"), "{why}");
+}
+
+#[test]
+fn the_owner_of_a_check_decides_on_its_unknown_results() {
+    let mut lake = Lake::new(2, false);
+    lake.client.run_for_jack(&["GRANT ALL ON TABLE lake.shop.orders TO USER jack"]);
+    lake.client.harness.text(&alter("rows", "id >= 0")).unwrap();
+    lake.client.harness.text(&alter("unknown-rows", "warn")).unwrap();
+    assert_eq!((lake.add(without_statistics()), lake.warnings()), (HOLDS, 1));
+}
+
+#[test]
+fn a_merge_publishes_no_wrong_row_that_a_delete_may_have_removed() {
+    let mut lake = Lake::checked(false);
+    lake.add(file(&[1], 0));
+    lake.client.run_as_root(&["CREATE BRANCH dev ON CATALOG lake"]);
+    lake.path = ORDERS.replace("/lake/", "/lake-branch-dev/");
+    lake.folder = lake.metadata()["location"].as_str().unwrap().to_owned();
+    let (path, wrong) = (lake.path.clone(), file(&[-5, 7], 0));
+    let commit = lake.appending("main", wrong.clone());
+    lake.client.done("POST", &path, &commit);
+
+    let (mut draft, mut deletes) = (lake.draft(1), without_statistics());
+    draft.entries[0].content = Some(1);
+    draft.snapshot["summary"] = json!({ "operation": "delete" });
+    (deletes.path, deletes.target) = (format!("{}/d.parquet", lake.folder), Some(wrong.path));
+    let commit = lake.filled(&draft, &[deletes]);
+    lake.client.done("POST", &path, &commit);
+
+    let message = lake.client.sql_refused("MERGE BRANCH dev INTO lake");
+    assert!(
+        message.contains("rule.unknown-rows") && message.contains("may be deleted"),
+        "{message}"
+    );
 }

@@ -155,11 +155,12 @@ fn a_manifest_in_a_shared_path_gives_the_names_of_files_without_their_partitions
 }
 
 #[test]
-fn a_manifest_that_cannot_be_read_gives_a_warning_and_stops_a_strict_merge() {
+fn a_manifest_that_cannot_be_read_stops_a_merge_unless_main_asks_for_a_warning() {
     let mut lake = Lake::branched(2);
     let draft = lake.dev().draft(2);
     lake.commit_files(&draft, &[file(2)]);
     lake.client.harness.documents.put(&draft.entries[0].path, [&b"AGS1"[..], &[7; 500]].concat());
+    lake.assert_told("cannot be checked");
     lake.run(STRICT);
     lake.assert_told("cannot be checked");
     lake.run(&STRICT.replace("'refuse'", "'warn'"));

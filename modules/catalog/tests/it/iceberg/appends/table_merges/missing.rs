@@ -161,7 +161,7 @@ fn a_manifest_is_cut_only_if_both_its_length_and_its_count_of_files_disagree() {
 }
 
 #[test]
-fn an_encrypted_manifest_needs_its_length_and_an_unknown_compression_only_warns() {
+fn an_encrypted_manifest_needs_its_length_and_an_unknown_compression_is_no_damage() {
     let mut lake = Lake::branched(2);
     let head = lake.dev().committed("append");
     let path = &head.entries[0].path;
@@ -173,6 +173,8 @@ fn an_encrypted_manifest_needs_its_length_and_an_unknown_compression_only_warns(
     let blocks = [long(0), vec![9; 16], long(1), text(b"?"), vec![9; 16]];
     let content = [b"Obj\x01".to_vec(), header.concat(), blocks.concat()].concat();
     lake.client.harness.documents.put(path, content);
+    lake.assert_told(UNCHECKED);
+    lake.run("ALTER DATABASE lake.shop SET ('rule.unknown-rows' = 'warn')");
     assert!(lake.merge(MERGE).contains(UNCHECKED));
 }
 
