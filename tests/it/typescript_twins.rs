@@ -272,6 +272,9 @@ fn each_replaces_the_other_under_load_and_through_a_killed_leader() {
         let publish = ["publish", "--stamp", component, "--limit"];
         let asked = frontend.module(&[&publish[..], &["0"]].concat());
         let token = token_of(&asked).expect("`visible` has another source");
+        // The dry run would first apply the whole log, which takes long on a busy machine.
+        frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE");
+        let_more_pass();
         let published = frontend.module(&[&publish[..], &["400", "--breaking", &token]].concat());
         let told = published.expect(0, &["outcomes: 0 of", "activated"]);
         assert!(!told.contains("outcomes: 0 of 0 ") && !told.contains("WARN"), "{told}");

@@ -83,7 +83,8 @@ pub enum ShadowError {
     Stopped,
     /// The time limit was reached.
     #[error(
-        "the check exceeded the time limit of the statement; raise query_timeout or lower LIMIT"
+        "the check exceeded the time limit of the statement; raise query_timeout or --timeout, \
+         lower LIMIT, or shorten the replay with ALTER SYSTEM CREATE IMAGE"
     )]
     Deadline,
     /// The frontend has applied nothing yet.

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use crate::maintenance::MaintenanceError;
 use crate::maintenance::replay::sandbox::check_base;
@@ -17,8 +16,6 @@ use crate::wasm::Runtime;
 /// Options for reading a copy.
 pub(in crate::maintenance::shadow) const OPTIONS: RocksStateOptions =
     RocksStateOptions::with_block_cache(16 << 20);
-/// Time limit for applying the entries before the first one to compare.
-const CATCH_UP_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// A copy of an earlier state of this frontend, with a state machine that applies entries to it.
 pub struct Base {
@@ -31,8 +28,7 @@ pub struct Base {
     /// ones. It is one above the last LSN that this frontend has applied if there is nothing to
     /// compare.
     pub first: u64,
-    /// A notice for the report if the comparison cannot begin at the requested entry, because of a
-    /// time limit or a migration.
+    /// A notice for the report if a migration prevents the comparison.
     pub remark: Option<String>,
 }
 
@@ -49,7 +45,7 @@ impl Base {
         replay: &mut Replay<'_>,
     ) -> Result<Self, ShadowError> {
         let next = view.lsn().0 + 1;
-        let mut wanted = next.saturating_sub(entries).max(active.since.0 + 1);
+        let wanted = next.saturating_sub(entries).max(active.since.0 + 1);
         if wanted >= next {
             return Self::present(parts, place, runtime, None);
         }
@@ -74,38 +70,22 @@ impl Base {
             check_base(&*state.view(), manifest.last, manifest.digest)?;
             replay.compare_digest(&machine.view(), machine.lsn())?;
         }
-        wanted = wanted.max(begin);
-        let until = Instant::now() + CATCH_UP_TIME_MAX;
-        let mut remark = None;
-        replay.each_run(begin..wanted, |replay, run| {
+        let first = wanted.max(begin);
+        replay.each_run(begin..first, |replay, run| {
             bounds.check()?;
             applier.apply(run, &|_| Ok(())).map_err(MaintenanceError::Apply)?;
-            replay.compare_digests(&machine, run)?;
-            Ok(Instant::now() < until)
+            replay.compare_digests(&machine, run)
         })?;
-        let first = if begin == wanted { begin } else { machine.lsn().0 + 1 };
-        if first < wanted {
-            let limit = CATCH_UP_TIME_MAX.as_secs();
-            remark = Some(format!(
-                "applying the entries before the newest ones took longer than {limit} s, so the \
-                 comparison begins earlier, at LSN {first}"
-            ));
-        }
+
         let migrates = |view: &MachineView| view.place(active.place()).migration.is_some();
-        let under_way = migrates(&machine.view()) && !migrates(view);
-        if first <= active.since.0 || (under_way && first < next) {
+        if migrates(&machine.view()) && !migrates(view) && first < next {
             drop((applier, machine, state));
-            let remark = if under_way {
-                "no commands were replayed, because a migration was in progress in the entries \
-                 that the log still has"
-            } else {
-                "the replay did not get to the activation of the active module in time, so it was \
-                 left out"
-            };
+            let remark = "no commands were replayed, because a migration was in progress in the \
+                          entries that the log still has";
             let other = place.with_extension("present");
             return Self::present(parts, &other, runtime, Some(remark.to_owned()));
         }
-        Ok(Self { name, state, machine, applier, first, remark })
+        Ok(Self { name, state, machine, applier, first, remark: None })
     }
 
     /// Copies the present state, after which there is nothing to replay.

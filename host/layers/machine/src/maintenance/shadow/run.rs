@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_wire::migration::SchemaWay;
 use quorate_wire::{Description, Severity};
@@ -22,8 +22,6 @@ use crate::storage::{Log, RocksState, StateStore};
 use crate::types::{Caller, Cancel, Entry, Lsn, ModuleDigest, StateDigest, ViewError};
 use crate::wasm::{EntryRun, Module, Overlay, ReadCall, Runtime, RuntimeOptions, Tracer};
 
-/// Time limit for replaying entries with both modules.
-const REPLAY_TIME_MAX: Duration = Duration::from_secs(60);
 /// Number of entries that are applied in one call.
 const RUN_ENTRIES: usize = 32;
 /// Number of findings of one `check` that are reported in detail.
@@ -50,11 +48,11 @@ impl<'a> Replay<'a> {
         Ok(Self { log, recorded, compared: 0, difference: None })
     }
 
-    /// Passes the entries of a range to `each`, in short runs, until `each` returns false.
+    /// Passes the entries of a range to `each`, in short runs.
     pub fn each_run(
         &mut self,
         range: Range<u64>,
-        mut each: impl FnMut(&mut Self, &[Entry]) -> Result<bool, ShadowError>,
+        mut each: impl FnMut(&mut Self, &[Entry]) -> Result<(), ShadowError>,
     ) -> Result<(), ShadowError> {
         let mut next = range.start;
         while next < range.end {
@@ -65,9 +63,7 @@ impl<'a> Replay<'a> {
             }
             next += portion.len() as u64;
             for run in portion.chunks(RUN_ENTRIES) {
-                if !each(self, run)? {
-                    return Ok(());
-                }
+                each(self, run)?;
             }
         }
         Ok(())
@@ -322,10 +318,9 @@ impl Attempt<'_> {
         (active, last): (ModuleDigest, Lsn),
         replay: &mut Replay<'_>,
     ) -> Result<(), ShadowError> {
-        let (first, until) = (base.first, Instant::now() + REPLAY_TIME_MAX);
+        let first = base.first;
         let (mut old, mut new, mut entries) = (Gauge::of(active), Gauge::new(), 0);
         let mut judgement = OutcomeChecks::default();
-        let mut failed = None;
         replay.each_run(first..last.0 + 1, |replay, run| {
             self.bounds.check()?;
             let replies =
@@ -333,19 +328,11 @@ impl Attempt<'_> {
             replay.compare_digests(&base.machine, run)?;
             entries += run.len() as u64;
             if let Some(shadow) = &mut shadow {
-                match shadow.apply(run, &replies, &mut new) {
-                    Ok(tried) => judgement.add(&tried, &new.take_ended()),
-                    Err(end) => {
-                        failed = Some(end);
-                        return Ok(false);
-                    }
-                }
+                let tried = shadow.apply(run, &replies, &mut new).map_err(|end| self.ended(end))?;
+                judgement.add(&tried, &new.take_ended());
             }
-            Ok(Instant::now() < until)
+            Ok(())
         })?;
-        if let Some(end) = failed {
-            return Err(self.ended(end));
-        }
         let name = &base.name;
         let upto = base.lsn();
         let told = match entries {
@@ -358,14 +345,6 @@ impl Attempt<'_> {
         self.report.info("replay", told);
         if let Some(remark) = &base.remark {
             self.report.notice("replay", remark.clone());
-        }
-        if upto < last && entries > 0 {
-            let limit = REPLAY_TIME_MAX.as_secs();
-            let finding = format!(
-                "stopped at LSN {upto} after {limit} s, so the newest commands were not compared; \
-                 lower the limit of entries"
-            );
-            self.report.error("replay", finding);
         }
         replay.tell(entries, &mut self.report);
         if shadow.is_some() && old.count() > 0 {
