@@ -170,13 +170,13 @@ fn upgrade(one: &Asked, view: &MachineView) -> Option<String> {
 
     // A frontend announces its levels only after it has compiled the active module for them.
     let release = one.status.as_ref().map_or(&one.frontend.version, |status| &status.version);
+    let name = one.name();
     if compare_release(release).is_some_and(|order| order.is_ge()) {
-        let name = one.name();
         return Some(format!(
             "cluster version {level} waits until {name} has compiled the active module"
         ));
     }
-    Some(format!("cluster version {level} waits for a newer release on this frontend"))
+    Some(format!("cluster version {level} waits for a newer release on {name}"))
 }
 
 /// Returns the leader of the highest term in the answers.
