@@ -9,6 +9,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use encoding_rs::UTF_8;
+use icu_properties::props::{BinaryProperty, DefaultIgnorableCodePoint};
 
 /// Maximum size of a file in bytes.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -84,10 +85,9 @@ pub fn refusal(number: usize, fault: &str) -> io::Error {
 
 /// Returns whether an editor shows a character as itself or as a blank.
 pub fn is_visible(character: char) -> bool {
-    let has_no_width = matches!(
-        u32::from(character),
-        0xad | 0x200b | 0x200e | 0x200f | 0x202a..=0x202e | 0x2060..=0x206f | 0xfeff
-    );
+    // The joiners and selectors change the shape of the letter or the emoji before them.
+    let shapes_neighbour = matches!(character, '\u{200c}' | '\u{200d}' | '\u{fe00}'..='\u{fe0f}');
+    let has_no_width = DefaultIgnorableCodePoint::for_char(character) && !shapes_neighbour;
     let is_damaged = character == char::REPLACEMENT_CHARACTER;
     character.is_whitespace() || !(character.is_control() || has_no_width || is_damaged)
 }
@@ -140,5 +140,6 @@ mod tests {
     fn letters_of_any_script_are_visible_and_signs_without_a_shape_are_not() {
         assert!("a\\'\" \t\u{a0}\u{3000}e\u{301}ßहिंदी上😀€’".chars().all(is_visible));
         assert!(!"\0\u{1a}\u{7f}\u{ad}\u{200b}\u{200e}\u{2060}\u{fffd}".chars().any(is_visible));
+        assert!(!"\u{3164}\u{180e}\u{61c}\u{e0041}".chars().any(is_visible));
     }
 }
