@@ -252,7 +252,7 @@ test-releases: compile-tests  ## the data and the modules of the releases before
 # The commit of the last release.
 release = 87278d44
 
-test-upgrade: build  ## upgrades a cluster of the last release while clients write to the catalog and to a service
+test-upgrade: build  ## upgrades and closes a cluster of the last release while clients write to the catalog and to a service
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
 
 test-arm: compile-tests  ## a frontend for arm64 runs under QEMU in a cluster of x86-64

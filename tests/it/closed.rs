@@ -4,19 +4,17 @@ mod routes;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use quorate_tests::closing::{assert_start_refused, distribute_ca, with_ca};
 use quorate_tests::writes::write_during;
 use quorate_tests::{Cluster, Ended, Frontend, Mariadb, binary, eventually, run_program};
-use rustix::process::Signal;
 
 /// Prepares a frontend without `insecure`, whose configuration file is in its own folder.
 fn closed(dir: &Path, helper: Option<&Frontend>) -> Frontend {
     let mut frontend = Frontend::new(dir, helper.map(Frontend::address), None);
-    frontend.set_insecure(false);
-    fs::write(dir.join("fe.conf"), "").expect("a test may write files");
-    frontend.set_environment("QUORATE_CONF", &dir.join("fe.conf").to_string_lossy());
+    frontend.write_conf("");
     frontend
 }
 
@@ -38,11 +36,6 @@ fn local(frontend: &Frontend, arguments: &[&str]) -> Ended {
 fn doctor(frontend: &Frontend, more: &[&str]) -> String {
     let mut command = Command::new(binary());
     Ended::of(command.arg("doctor").args(frontend.setting_arguments()).args(more)).out
-}
-
-/// Returns a client that verifies the frontend with a CA.
-fn with_ca(client: Mariadb, ca_file: &Path) -> Mariadb {
-    client.with(&[format!("--ssl-ca={}", ca_file.display()), "--ssl-verify-server-cert".to_owned()])
 }
 
 /// Registers a frontend, and returns its join token.
@@ -209,12 +202,6 @@ fn initial_members_with_a_shared_secret_get_one_password_and_one_ca() {
     with_ca(frontends[0].mariadb(), &frontends[1].secret_file("ca.crt")).ok("SELECT 1");
 }
 
-/// Returns the names, sizes and times of all files in a data directory.
-fn listing(meta_dir: &Path) -> String {
-    let mut find = Command::new("find");
-    Ended::of(find.arg(meta_dir).args(["-printf", "%p %s %T@\\n"])).expect(0, &[])
-}
-
 #[test]
 fn a_frontend_that_would_refuse_its_clients_does_not_start_and_changes_nothing() {
     let dir = crate::folder();
@@ -234,10 +221,7 @@ fn a_frontend_that_would_refuse_its_clients_does_not_start_and_changes_nothing()
         assert!(found.contains(text), "'{text}' is not in {found}");
     }
     frontend.stop();
-    let before = listing(&frontend.meta_dir());
-    frontend.start();
-    frontend.expect_end(2, &["root has no password", "no certificate", "insecure = true"]);
-    assert_eq!(listing(&frontend.meta_dir()), before);
+    assert_start_refused(&mut frontend);
 
     frontend.configure("tls", "prefer");
     frontend.start();
@@ -267,6 +251,7 @@ fn writing(client: &Mariadb, prefix: &str, step: impl FnOnce()) {
     assert!(failed.is_empty(), "{failed:?}");
 }
 
+/// `make test-upgrade` takes the same steps with a cluster that the last release has founded.
 #[test]
 fn an_open_cluster_is_closed_by_the_steps_of_the_changelog_without_a_failed_write() {
     let dir = crate::folder();
@@ -274,19 +259,9 @@ fn an_open_cluster_is_closed_by_the_steps_of_the_changelog_without_a_failed_writ
     let mut cluster = Cluster::start_prepared(dir.path(), 3, None, admit);
     restart_in_turn(&mut cluster, Frontend::mariadb, "upgraded");
 
-    let secrets = dir.path().join("secrets");
-    run_program(["cert", "create-ca", "--dir", &secrets.to_string_lossy()]).expect(0, &[]);
-    let ca_file = secrets.join("ca.crt");
+    let mut ca_file = PathBuf::new();
     writing(&cluster.frontends[0].mariadb(), "certified", || {
-        for frontend in &cluster.frontends {
-            Ended::of(Command::new("cp").arg("-r").arg(&secrets).arg(frontend.meta_dir()))
-                .expect(0, &[]);
-            // The frontend would look by itself within 30 seconds.
-            frontend.signal(Signal::HUP);
-            eventually("it offers TLS", || {
-                with_ca(frontend.mariadb(), &ca_file).run("SELECT 1").ok()
-            });
-        }
+        ca_file = distribute_ca(&cluster, dir.path());
     });
 
     cluster.frontends[0].mariadb().ok("CREATE USER etl IDENTIFIED BY 'own' DEFAULT ROLE db_admin");

@@ -7,6 +7,7 @@ pub mod application;
 pub mod author;
 pub mod builds;
 mod ca;
+pub mod closing;
 mod cluster;
 pub mod daemon;
 pub mod disk;

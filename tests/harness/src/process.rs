@@ -21,6 +21,8 @@ const READY_LIMIT: Duration = Duration::from_secs(180);
 const CLOUD_PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 /// The variable for the key `insecure`.
 const INSECURE: &str = "QUORATE_INSECURE";
+/// The variable that names the configuration file.
+const CONF: &str = "QUORATE_CONF";
 
 /// A frontend, running or not. Killed when dropped.
 pub struct Frontend {
@@ -37,6 +39,8 @@ pub struct Frontend {
     pub helper: Option<String>,
     module: Option<PathBuf>,
     settings: Vec<String>,
+    /// True if a configuration file decides on `insecure`.
+    has_conf: bool,
     /// More arguments of the `mariadb` client for this frontend.
     pub client_arguments: Vec<String>,
     environment: Vec<(String, String)>,
@@ -63,6 +67,7 @@ impl Frontend {
             helper,
             module: module.map(PathBuf::from),
             settings: Vec::new(),
+            has_conf: false,
             client_arguments: Vec::new(),
             environment: Vec::new(),
             login: ("root".to_owned(), String::new()),
@@ -78,6 +83,18 @@ impl Frontend {
     /// Sets `insecure` for the next starts, by its variable. Without this call it is true.
     pub fn set_insecure(&mut self, is_insecure: bool) {
         self.set_environment(INSECURE, &is_insecure.to_string());
+    }
+
+    /// Writes the `fe.conf` of the next starts into the frontend's folder. From now on, `insecure`
+    /// is false unless that file sets it.
+    ///
+    /// # Panics
+    /// If the file cannot be written.
+    pub fn write_conf(&mut self, text: &str) {
+        let file = self.dir.join("fe.conf");
+        std::fs::write(&file, text).expect("a test may write files");
+        self.set_environment(CONF, &file.to_string_lossy());
+        self.has_conf = true;
     }
 
     /// Returns the path of a file that the founding of a closed cluster generates.
@@ -297,9 +314,8 @@ impl Frontend {
             // reserved file of 64 MiB.
             "ballast_bytes=0".to_owned(),
         ];
-        // Most tests are about other things than logins and TLS. An earlier release refuses the
-        // option, but ignores the variable.
-        let is_chosen = self.environment.iter().any(|(name, _)| name == INSECURE);
+        // Most tests are about other things than logins and TLS.
+        let is_chosen = self.has_conf || self.environment.iter().any(|(name, _)| name == INSECURE);
         let insecure = (!is_chosen).then(|| "insecure=true".to_owned());
         let all = own.into_iter().chain(insecure).chain(self.settings.iter().cloned());
         all.flat_map(|setting| ["--set".to_owned(), setting]).collect()

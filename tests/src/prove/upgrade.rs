@@ -1,8 +1,10 @@
 //! Upgrades a cluster from the program of an earlier release, one frontend at a time, while clients
-//! write to the catalog and to a service: `make test-upgrade`.
+//! write to the catalog and to a service. Then closes and encrypts it: `make test-upgrade`.
 
 mod back;
 mod clients;
+mod closing;
+mod logins;
 mod service;
 
 use std::path::{Path, PathBuf};
@@ -25,6 +27,8 @@ const OBSERVER: usize = VOTERS;
 const ADVICE: &str = "run `quorate upgrade`";
 /// Time limit for a step in which frontends compile the catalog, for example for the new level.
 const COMPILE_LIMIT: Duration = Duration::from_mins(10);
+/// The `fe.conf` of both releases. The proof reads the metrics without a login.
+const CONF: &str = "trusted_networks = 127.0.0.0/8\npublic_metrics = true\n";
 
 /// Options of the proof.
 #[derive(Debug, Clone, clap::Args)]
@@ -38,10 +42,13 @@ pub struct Options {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Release {
     Old,
+    /// The new release with `insecure = true`.
     New,
+    /// The new release without `insecure`.
+    Closed,
 }
 
-/// Founds a cluster with the earlier release, upgrades it, and checks all writes.
+/// Founds a cluster with the earlier release, upgrades and closes it, and checks all writes.
 ///
 /// # Errors
 /// If a step cannot be taken.
@@ -66,6 +73,7 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
     save.args(["snapshot", "save"]).arg(&backup);
     Ended::of(save.args(["--endpoints", &proof.cluster.frontends[0].rpc()])).expect(0, &[]);
 
+    proof.check_insecure_needed(proof.cluster.follower());
     proof.replace_programs()?;
     proof.go_back_and_forth();
     proof.check_waiting();
@@ -75,29 +83,33 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
     proof.check_live_queries(subscribers)?;
     back::commit(&proof.cluster.frontends[0], back::AFTER_UPGRADE);
     proof.check_old_program();
+    proof.close(dir);
 
-    let Proof { cluster, clients, mut rows, .. } = proof;
+    let Proof { mut cluster, clients, mut rows, .. } = proof;
     let written = clients.stop();
     rows.extend(written.failures());
     for (at, frontend) in cluster.frontends.iter().enumerate() {
         rows.extend(written.account(&format!("on {}", name(at)), frontend));
     }
     rows.push(Row::agreement(&cluster.assert_agreement(0)));
+    rows.push(closing::check_clear_text(&mut cluster.frontends[OBSERVER])?);
     drop(cluster);
     rows.extend(restore(&dir.join("restored"), &backup, &saved));
     rows.extend(way_back.take()?);
     Ok(rows)
 }
 
-/// Chooses the program for the next starts of a frontend.
+/// Chooses the program and its `fe.conf` for the next starts of a frontend.
 fn choose(frontend: &mut Frontend, release: Release, old: &Path) {
-    frontend.set_insecure(true);
+    let insecure = if release == Release::New { "insecure = true\n" } else { "" };
+    frontend.write_conf(&format!("{CONF}{insecure}"));
+
     // A wrapper gets the new program as its first argument.
     let old = old.to_string_lossy();
     let instead = ["sh", "-c", "shift && exec \"$0\" \"$@\"", &old];
     frontend.wrapper = match release {
         Release::Old => instead.map(str::to_owned).to_vec(),
-        Release::New => Vec::new(),
+        Release::New | Release::Closed => Vec::new(),
     };
 }
 
@@ -148,8 +160,12 @@ impl Proof {
 
     /// Restarts a frontend with a program. Only its own clients pause, as behind a load balancer.
     fn restart(&mut self, at: usize, release: Release) {
-        let program = if release == Release::Old { "old" } else { "new" };
-        eprintln!("restarting {} with the {program} program", name(at));
+        let program = match release {
+            Release::Old => "the old program",
+            Release::New => "the new program",
+            Release::Closed => "the new program, and without insecure",
+        };
+        eprintln!("restarting {} with {program}", name(at));
         let pause = self.clients.pause(at);
         let frontend = &mut self.cluster.frontends[at];
         frontend.stop();

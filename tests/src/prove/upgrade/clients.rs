@@ -1,6 +1,7 @@
 //! Clients that write through each frontend, and never repeat a write that has failed.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
@@ -12,6 +13,7 @@ use serde_json::{Value, json};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Mutex as Gate, OwnedMutexGuard};
 
+use super::logins::{Logins, OwnLogin, create_token};
 use super::service::Tally;
 use crate::lake::http::Client;
 use crate::lake::{self, CATALOG, appender};
@@ -43,6 +45,7 @@ pub struct Written {
     pub commands: Vec<Vec<usize>>,
     /// Number of repeated commands that have got their first answer again.
     repetitions: usize,
+    logins: Logins,
 }
 
 /// One client for each frontend. They stop when this is dropped.
@@ -92,6 +95,20 @@ impl Clients {
         Arc::clone(&self.gates[at]).blocking_lock_owned()
     }
 
+    /// Moves the clients to a user of their own, and those of MySQL to TLS.
+    pub fn leave_root(&self, frontend: &Frontend, ca_file: PathBuf) {
+        let _pauses: Vec<_> = (0..self.gates.len()).map(|at| self.pause(at)).collect();
+        let first_rounds = self.written.lock().rounds.clone();
+        let own = OwnLogin::create(frontend, ca_file, first_rounds);
+        self.written.lock().logins.own = Some(own);
+    }
+
+    /// Creates the token with which the commands that `root` has sent are repeated at the end.
+    pub fn create_root_token(&self, frontend: &Frontend) {
+        let authorization = create_token(frontend, "root");
+        self.written.lock().logins.root = Some(authorization);
+    }
+
     /// Waits until each client has got through some more rounds.
     pub fn wait(&self) {
         let before = self.written.lock().rounds.clone();
@@ -133,29 +150,34 @@ impl Writer {
     fn round(&self) {
         let (at, round) = (self.at, self.written.lock().rounds[self.at]);
         let failed = |what: &str, why: &str| eprintln!("client {}, {what}: {why}", at + 1);
+        let logins = self.written.lock().logins.clone();
+        let sql = logins.mariadb(&self.sql);
+
         let database = format!("w{at}_{round}");
-        match self.sql.run(&format!("CREATE DATABASE {database}")) {
+        match sql.run(&format!("CREATE DATABASE {database}")) {
             Ok(_) => self.written.lock().databases.push(database),
             Err(error) => failed("CREATE DATABASE", &error),
         }
         let (id, parent) = (round as u64 + 1, self.written.lock().snapshots[at].last().copied());
         // A connection does not outlast the round, because the frontend may be restarted then.
         let mut rest = Client::new(vec![self.address.clone()], 0);
+        let header = logins.current().map(|value| ("authorization", value.to_owned()));
+        rest.set_headers(Vec::from_iter(header));
         match self.runtime.block_on(rest.call("POST", &table(at), Some(&commit(id, parent)))) {
             Ok(_) => self.written.lock().snapshots[at].push(id),
             Err(miss) => failed("commit", &format!("{miss:?}")),
         }
-        match self.sql.run(CREATE_USER) {
+        match sql.run(CREATE_USER) {
             Err(error) if error.contains(REFUSAL) => self.written.lock().refusals += 1,
             other => failed("CREATE USER", &format!("{other:?}")),
         }
 
-        match self.tally.note(at, round) {
+        match self.tally.note(&logins, at, round) {
             Ok(()) => self.written.lock().commands[at].push(round),
             Err(error) => failed("command", &format!("{error:#}")),
         }
         // The frontend may have got the other program since the round before.
-        match self.tally.note(at, round.saturating_sub(1)) {
+        match self.tally.note(&logins, at, round.saturating_sub(1)) {
             Ok(()) => self.written.lock().repetitions += 1,
             Err(error) => failed("repeated command", &format!("{error:#}")),
         }
@@ -208,9 +230,10 @@ impl Written {
     /// Returns rows that check that a frontend has each acknowledged write exactly once: those of
     /// the catalog, and those of the service. `place` ends the names of the rows.
     pub fn account(&self, place: &str, frontend: &Frontend) -> [Row; 2] {
+        let what = format!("service commands {place}");
         [
             self.account_for_catalog(&format!("catalog writes {place}"), frontend),
-            Tally::at(frontend).account(&format!("service commands {place}"), &self.commands),
+            Tally::at(frontend).account(&what, &self.logins, &self.commands),
         ]
     }
 
@@ -219,8 +242,11 @@ impl Written {
         let present = BTreeSet::from_iter(frontend.mariadb().databases("w%"));
         let mut lost = self.databases.iter().filter(|name| !present.contains(*name)).count();
         let (mut all, mut duplicate) = (self.databases.len(), 0);
+        let header = self.logins.current().map(|value| format!("Authorization: {value}\r\n"));
+        let header = header.unwrap_or_default();
         for (at, acknowledged) in self.snapshots.iter().enumerate() {
-            let (_, body) = frontend.ask("GET", &format!("/v1/{CATALOG}{}", table(at)), "");
+            let target = format!("/v1/{CATALOG}{}", table(at));
+            let (_, body) = frontend.ask_with("GET", &target, &header, "");
             let loaded: Value = serde_json::from_str(&body).unwrap_or_default();
             let snapshots = loaded["metadata"]["snapshots"].as_array().into_iter().flatten();
             let listed = Vec::from_iter(snapshots.filter_map(|it| it["snapshot-id"].as_u64()));

@@ -11,6 +11,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::{Map, Value, json};
 
 use super::COMPILE_LIMIT;
+use super::logins::Logins;
 use crate::application::Application;
 use crate::prove::report::{Finding, Row};
 use crate::watch::{Watch, query};
@@ -51,10 +52,15 @@ impl Tally {
         Self(Application::new(frontend, MODULE))
     }
 
+    fn logged_in(&self, authorization: Option<&str>) -> Application {
+        authorization.map_or_else(|| self.0.clone(), |value| self.0.with("Authorization", value))
+    }
+
     /// Sends the command of a client's round, always with the same idempotency key. Fails unless
     /// the answer is that of the command's first run.
-    pub fn note(&self, client: usize, round: usize) -> Result<()> {
-        let keyed = self.0.with("Idempotency-Key", &format!("{client}-{round}"));
+    pub fn note(&self, logins: &Logins, client: usize, round: usize) -> Result<()> {
+        let sender = self.logged_in(logins.of_round(client, round));
+        let keyed = sender.with("Idempotency-Key", &format!("{client}-{round}"));
         let answer = keyed.try_call("note", &json!({ "client": client, "round": round }));
         let answer = answer.context("no answer")?;
         ensure!(answer.status == 200 && answer.body == 1, "{} {}", answer.status, answer.body);
@@ -65,15 +71,16 @@ impl Tally {
     /// `acknowledged` has the rounds of each client.
     ///
     /// All commands are sent again first, so a key that the cluster has lost shows as a duplicate.
-    pub fn account(&self, what: &str, acknowledged: &[Vec<usize>]) -> Row {
+    pub fn account(&self, what: &str, logins: &Logins, acknowledged: &[Vec<usize>]) -> Row {
         let (mut lost, mut duplicate, mut failed) = (0, 0, 0);
         for (client, rounds) in acknowledged.iter().enumerate() {
             // A repetition would also bring a lost command back, so losses are counted before.
-            let present = BTreeSet::from_iter(self.rounds(client));
+            let present = BTreeSet::from_iter(self.rounds(logins, client));
             lost += rounds.iter().filter(|round| !present.contains(*round)).count();
 
-            failed += rounds.iter().filter(|round| self.note(client, **round).is_err()).count();
-            let runs = self.rounds(client);
+            failed +=
+                rounds.iter().filter(|round| self.note(logins, client, **round).is_err()).count();
+            let runs = self.rounds(logins, client);
             duplicate += runs.len() - BTreeSet::from_iter(&runs).len();
         }
 
@@ -84,10 +91,11 @@ impl Tally {
         Row::new(what, measured, Finding::Violations(violations))
     }
 
-    fn rounds(&self, client: usize) -> Vec<usize> {
+    fn rounds(&self, logins: &Logins, client: usize) -> Vec<usize> {
+        let reader = self.logged_in(logins.current());
         // A frontend that has just started may still compile the service.
         eventually_within(COMPILE_LIMIT, "the service lists the rounds of a client", || {
-            let answer = self.0.try_call("rounds", &json!({ "client": client }))?;
+            let answer = reader.try_call("rounds", &json!({ "client": client }))?;
             serde_json::from_value(answer.body).ok()
         })
     }
