@@ -30,7 +30,17 @@ fn plan_and_doctor_name_the_logins_that_change_with_the_level_and_not_before() {
     let mut open = root.login("app", "").open();
     assert_eq!(open.run("SELECT 7 AS seven"), "seven\n7\n");
 
-    let named = ["refused: 'app'@'%' has no password", "'etl'@'%'", "'left_over' will be removed"];
+    let authorization = format!("Authorization: Bearer {}\r\n", release.login_token("etl"));
+    let status_with_token =
+        || release.frontend.ask_with("GET", "/v1/config?warehouse=gated", &authorization, "").0;
+    assert_eq!(status_with_token(), 200);
+
+    let named = [
+        "refused: 'app'@'%' has no password",
+        "'etl'@'%'",
+        "refused: the tokens that engines and the console have got for the passwords of",
+        "'left_over' will be removed",
+    ];
     release.quorate(&["upgrade", "--plan"]).expect(0, &named);
     let meta_dir = format!("meta_dir={}", release.meta_dir());
     let examined = release
@@ -41,6 +51,7 @@ fn plan_and_doctor_name_the_logins_that_change_with_the_level_and_not_before() {
     eventually("the level rises", || root.run("ALTER SYSTEM SET LEVEL 10").ok());
     assert!(open.finish("SELECT 1").contains("has no password"));
     root.login("app", "").error("SELECT 1", "ERROR 1045");
+    assert_eq!(status_with_token(), 401);
     let own = release.sql("etl", "SHOW AUTHENTICATION");
     assert_eq!(own, ["'etl'@'%'\tYes\tCACHING_SHA2_PASSWORD\tNULL"]);
 }

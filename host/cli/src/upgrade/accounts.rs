@@ -44,10 +44,16 @@ async fn users(client: &mut Client) -> anyhow::Result<Vec<String>> {
     }
 
     if !with_fast_hash.is_empty() {
+        let users = with_fast_hash.join(", ");
+        let unless = "unless the password was set with mysql_native_password";
         lines.push(format!(
-            "changed: {}: MySQL drivers will need caching_sha2_password, and engines must log in \
-             again, unless the password was set with mysql_native_password",
-            with_fast_hash.join(", ")
+            "changed: {users}: MySQL drivers will need caching_sha2_password, {unless}"
+        ));
+
+        // The key of a login token comes from the fast hash, which must not outlast the switch.
+        lines.push(format!(
+            "refused: the tokens that engines and the console have got for the passwords of \
+             {users} will end, {unless}. Give running engines a token from CREATE TOKEN first"
         ));
     }
     Ok(lines)
