@@ -82,6 +82,25 @@ fn a_founding_and_a_restore_generate_secrets_that_only_local_commands_find() {
     assert!(with_ca(restored.mariadb(), &first.secret_file("ca.crt")).run("SELECT 1").is_err());
 }
 
+#[test]
+fn a_local_command_names_the_file_that_a_new_password_has_outdated() {
+    let dir = crate::folder();
+    let mut frontend = closed(dir.path(), None);
+    start(&mut frontend);
+    frontend.mariadb().ok("SET PASSWORD = PASSWORD('changed')");
+
+    // Eight failures are more than a frontend lets pass without a pause.
+    let commands: [&[&str]; 4] =
+        [&["sql", "SELECT 1"], &["status"], &["subscribe"], &["module", "list"]];
+    for command in commands.repeat(2) {
+        local(&frontend, command).expect(2, &["no longer the one in", "secrets/root.password"]);
+    }
+    frontend.mariadb().login("root", "changed").ok("SELECT 1");
+
+    fs::write(frontend.secret_file("root.password"), "changed\n").expect("a test may write files");
+    local(&frontend, &["sql", "SELECT 1"]).expect(0, &[]);
+}
+
 fn restore(backup: &str, frontend: &Frontend) {
     let (meta_dir, port) = (frontend.meta_dir(), frontend.edit_log_port().to_string());
     let meta_dir = meta_dir.to_string_lossy();

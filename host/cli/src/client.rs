@@ -126,6 +126,8 @@ pub struct Connector {
     authorization: Authorization,
     ca_file: Option<PathBuf>,
     cert_file: Option<PathBuf>,
+    /// The file of a frontend in which the command has found the password of `root`.
+    source_file: Option<PathBuf>,
 }
 
 impl LoginArguments {
@@ -134,7 +136,8 @@ impl LoginArguments {
         let credentials = self.read().await?;
         let authorization = credentials.header().map_err(Exit::usage)?;
         let (ca_file, cert_file) = (self.ca_file.clone(), self.cert_file.clone());
-        Ok(Connector { credentials, authorization, ca_file, cert_file })
+        let source_file = self.source_file(&credentials);
+        Ok(Connector { credentials, authorization, ca_file, cert_file, source_file })
     }
 }
 
@@ -196,7 +199,12 @@ impl Connector {
             }
             channel.ok_or_else(|| anyhow!("{address} does not answer"))
         };
-        channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))
+        let channel = channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
+
+        if let Some(file) = &self.source_file {
+            Box::pin(local::check_password(self.client(channel.clone()), file)).await?;
+        }
+        Ok(channel)
     }
 
     /// Returns `address` without its scheme, and whether to use TLS.

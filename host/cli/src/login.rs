@@ -84,6 +84,13 @@ impl LoginArguments {
         self.choose(variable(PASSWORD)?, variable(TOKEN)?, prompt::password).await
     }
 
+    /// Returns the file of a frontend of this machine, if `credentials` have the password in it.
+    pub fn source_file(&self, credentials: &Credentials) -> Option<PathBuf> {
+        let Credentials::Password { user, password } = credentials else { return None };
+        let file = self.root_password_file.as_ref().filter(|_| user == ROOT)?;
+        (first_line(file).ok()? == *password).then(|| file.clone())
+    }
+
     /// Chooses the credentials. Arguments go before the variables with `password` and `token`.
     async fn choose(
         &self,

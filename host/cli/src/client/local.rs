@@ -7,12 +7,18 @@ use std::fs::File;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use anyhow::anyhow;
 use quorate::config::{self, Setting, Settings, TlsSettings, reader};
+use quorate::proto::client::Consistency;
 use quorate::security::{ROOT_PASSWORD, issuing_ca_file};
 use quorate::server::{is_closed, user};
+use quorate_refusal::is_error;
+use quorate_wire::errors;
+use tokio::time::timeout;
 
-use super::{HTTPS, here};
-use crate::login::LoginArguments;
+use super::{CONNECT_TIMEOUT, Client, HTTPS, execute_with, here};
+use crate::Exit;
+use crate::login::{LoginArguments, PASSWORD};
 use crate::settings::{HOMES, variable, variables};
 
 /// The keys that name the files.
@@ -85,6 +91,23 @@ pub async fn complete(
         }
     }
     login
+}
+
+/// Fails if a frontend refuses the password that [`complete`] has found in `file`.
+///
+/// `SET PASSWORD` does not change that file. The user has not named it, so a plain refusal would
+/// not lead to the cause. The exit code for wrong usage also keeps a command from trying again.
+pub(super) async fn check_password(mut client: Client, file: &Path) -> Result<(), Exit> {
+    let probe = execute_with(&mut client, "SELECT 1", Consistency::Any, CONNECT_TIMEOUT);
+    match timeout(CONNECT_TIMEOUT, probe).await {
+        Ok(Err(error)) if is_error(&error, errors::ACCESS_DENIED) => Err(Exit::usage(anyhow!(
+            "the password of root is no longer the one in {}: write the new password into that \
+             file, or delete the file and log in with --user, --password-file or {PASSWORD}",
+            file.display()
+        ))),
+        // The command's own calls report all other faults.
+        _ => Ok(()),
+    }
 }
 
 /// Returns whether a closed frontend runs with these settings, and listens at one of `addresses`.
