@@ -73,9 +73,18 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
         run_program([&["lake", verb, CATALOG, "--endpoints", &endpoint], more].concat())
     };
 
+    // The import needs only the privileges that its guide names.
+    let created = cluster.frontends[0]
+        .mariadb()
+        .ok("CREATE USER importer; GRANT MAINTAIN ON SYSTEM TO USER importer; \
+         GRANT WRITER ON CATALOG lake TO USER importer; CREATE TOKEN FOR importer");
     let database = format!("{folder}/old.db");
-    let from = ["--from", &database];
-    quorate("import", &from).expect(
+    let import = |more: &[&str]| {
+        let mut command = Command::new(binary());
+        command.args(["lake", "import", CATALOG, "--endpoints", &endpoint, "--from", &database]);
+        Ended::of(command.args(more).env("QUORATE_TOKEN", created.column("Token")[0]))
+    };
+    import(&[]).expect(
         1,
         &[
             "2 to take over, 0 taken over before, 1 skipped",
@@ -83,10 +92,9 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
             "repeat it with --yes",
         ],
     );
-    let yes = [&from[..], &["--yes"]].concat();
     let skipped = "shop.far: its metadata is at";
-    quorate("import", &yes).expect(1, &["2 taken over, 0 taken over before, 1 skipped", skipped]);
-    quorate("import", &yes).expect(1, &["0 taken over, 2 taken over before, 1 skipped"]);
+    import(&["--yes"]).expect(1, &["2 taken over, 0 taken over before, 1 skipped", skipped]);
+    import(&["--yes"]).expect(1, &["0 taken over, 2 taken over before, 1 skipped"]);
     assert_eq!(python.run("-c", &[READ]), "[1, 2]\n[1, 2]\n");
 
     python.run("-c", &[WORK]);

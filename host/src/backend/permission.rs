@@ -85,9 +85,9 @@ pub fn of_cluster(statement: &ClusterStatement) -> &'static [OneOf] {
         | ClusterStatement::ConfirmClock
         | ClusterStatement::ResetClock => &[&[Operate]],
         ClusterStatement::ShowProc(path) if super::proc::runs_module(path) => &[&[Plugin]],
-        // Any user may use the console, and `quorate diff` must find it.
+        // Any user may use the console and the module's port, and commands must find them.
         ClusterStatement::ShowConfig(Some(quorate_sql::ShowFilter::Like(key)))
-            if key == "http_port" =>
+            if key == "http_port" || key == "rest_port" =>
         {
             &[]
         }
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn statements_of_the_host_need_the_privileges_of_starrocks() {
-        let cases: [(&str, &[OneOf]); 11] = [
+        let cases: [(&str, &[OneOf]); 13] = [
             ("ALTER SYSTEM ABORT COMMAND AT LSN 7", &[&[Operate]]),
             ("ALTER SYSTEM CONFIRM CLOCK", &[&[Operate]]),
             ("ALTER SYSTEM RESET CLOCK", &[&[Operate]]),
@@ -167,6 +167,8 @@ mod tests {
             ("SHOW FRONTENDS", &[&[Operate, Node]]),
             ("SHOW PROC '/dbs'", &[&[Operate]]),
             ("ADMIN SHOW FRONTEND CONFIG", &[&[Operate]]),
+            ("ADMIN SHOW FRONTEND CONFIG LIKE 'rest_port'", &[]),
+            ("ADMIN SHOW FRONTEND CONFIG LIKE 'rest_%'", &[&[Operate]]),
             ("INSTALL MODULE FROM '/m.wasm'", &[&[Plugin], &[File]]),
             ("ACTIVATE MODULE 'kv@1.0.0'", &[&[Plugin]]),
             ("SHOW MODULES", &[&[Plugin, Operate]]),
