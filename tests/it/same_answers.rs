@@ -73,6 +73,10 @@ fn no_command_of_a_service_runs_in_a_transaction_and_definitions_still_do() {
         client.error(&format!("SET module = 'seats'; {begin}; {statement}"), error);
     }
     run_sql(frontend, &["--module", "seats", "BEGIN", reserve], 1, &["no transactions"]);
+    for begin in ["BEGIN", "SET autocommit = 0"] {
+        run_sql(frontend, &[begin, "SET module = 'seats'", reserve], 1, &["no transactions"]);
+    }
+    run_sql(frontend, &["BEGIN", "CREATE DATABASE c", "COMMIT", "SET module = 'seats'"], 0, &[]);
     run_sql(frontend, &["BEGIN", "ROLLBACK"], 1, &["could not be rolled back"]);
 
     let read =

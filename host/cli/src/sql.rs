@@ -5,6 +5,7 @@ mod format;
 mod input;
 mod plan;
 mod script;
+mod transaction;
 mod variables;
 
 use std::fs::File;
@@ -14,13 +15,14 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::Args;
-use quorate::proto::client::{ExecuteRequest, ExecuteResponse, execute_request};
+use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
 
 pub use self::format::Format;
 use self::input::{Input, Line};
 use self::plan::Plan;
 use self::script::{Place, Statement};
-use super::client::{Client, Endpoints, call_error, rows};
+use self::transaction::Transaction;
+use super::client::{Client, Endpoints, call_error, execute_in, rows};
 use super::{Exit, lasting, table};
 
 /// The time that a frontend gets to report that a statement has reached its time limit.
@@ -53,6 +55,7 @@ struct Session {
     timeout: Duration,
     format: Format,
     place: Place,
+    transaction: Transaction,
     /// Empty for the default module.
     module: String,
     /// True if the default module is the catalog. `None` until that matters.
@@ -72,6 +75,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         timeout,
         format,
         place: Place::default(),
+        transaction: Transaction::default(),
         module,
         has_catalog: None,
         is_warned: false,
@@ -162,8 +166,22 @@ impl Session {
         }
     }
 
+    /// Fails if a module refuses a transaction that the script has begun with another module.
+    async fn check_transaction(&mut self, module: &str) -> anyhow::Result<()> {
+        let begun =
+            execute_in(&mut self.client, module, "BEGIN", Consistency::Session, self.timeout);
+        begun
+            .await
+            .map(drop)
+            .context("cannot choose the module before COMMIT, UNLOCK TABLES or SET autocommit = 1")
+    }
+
     async fn run(&mut self, statement: &Statement) -> anyhow::Result<()> {
         let chosen = script::chosen_module(&statement.text);
+        if let Some(module) = chosen.as_deref().filter(|_| self.transaction.is_open()) {
+            self.check_transaction(module).await?;
+        }
+
         let request = ExecuteRequest {
             // The module before may no longer be active.
             module: if chosen.is_some() { String::new() } else { self.module.clone() },
@@ -179,6 +197,7 @@ impl Session {
         send(&mut self.client, request, self.timeout, format).await?;
         note.inspect(|note| lasting::tell(note));
         self.place.follow(&statement.text);
+        self.transaction.follow(&statement.text);
         if let Some(module) = chosen {
             self.module = module;
         } else if script::changes_session(&statement.text) && !self.is_warned {

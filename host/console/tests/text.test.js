@@ -64,6 +64,15 @@ test("only statements that change nothing but their session are repeated", () =>
   }
 });
 
+test("a transaction and locks are repeated until they end", () => {
+  const after = (/** @type {string} */ script) =>
+    sql.statements(script).reduce(sql.settingsAfter, /** @type {string[]} */ ([]));
+  assert.deepEqual(after("begin; SET module = 'a'; SELECT 1"), ["begin", "SET module = 'a'"]);
+  assert.deepEqual(after("BEGIN; ROLLBACK MODULE; COMMIT AND CHAIN"), ["BEGIN"]);
+  assert.deepEqual(after("START TRANSACTION; LOCK TABLES t READ; COMMIT"), ["LOCK TABLES t READ"]);
+  assert.deepEqual(after("LOCK TABLES t READ; USE a; UNLOCK TABLES"), ["USE a"]);
+});
+
 test("statements that take something away are recognised", () => {
   for (const one of [
     "/* a */ drop table a",

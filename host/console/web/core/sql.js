@@ -190,6 +190,30 @@ export function isSetting(statement) {
   return /^(USE|EXECUTE AS|SET(?! PASSWORD\b| DEFAULT ROLE\b|.*\b(GLOBAL|PERSIST)\b))\b/.test(line);
 }
 
+/** The statements that begin a transaction or take locks, each with those that end this. */
+const TRANSACTION_BOUNDS = [
+  {
+    first: /^(BEGIN|START TRANSACTION)\b/,
+    last: /^(COMMIT|ROLLBACK)\b(?!.*\b(TO|MODULE|AND CHAIN)\b)/,
+  },
+  { first: /^LOCK\b/, last: /^UNLOCK\b/ },
+];
+
+/**
+ * Returns the statements that each new session repeats, after one more has succeeded. An open
+ * transaction is among them, so that the server refuses what it could not roll back.
+ * @param {string[]} settings
+ * @param {string} statement
+ */
+export function settingsAfter(settings, statement) {
+  const line = wordsOf(statement);
+  const bounds = TRANSACTION_BOUNDS.find(({ first, last }) => first.test(line) || last.test(line));
+  if (!bounds) return isSetting(statement) ? [...settings, statement] : settings;
+
+  const others = settings.filter((setting) => !bounds.first.test(wordsOf(setting)));
+  return bounds.first.test(line) ? [...others, statement] : others;
+}
+
 /**
  * Returns whether a statement takes something away.
  * @param {string} statement

@@ -4,7 +4,7 @@ import { counted, csv } from "../core/format.js";
 import { edits } from "../core/load.js";
 import { setQuery } from "../core/route.js";
 import { isUnsupported, Refusal, reason, run, session } from "../core/server.js";
-import { destroys, hasSecret, isSetting, name, statements } from "../core/sql.js";
+import { destroys, hasSecret, name, settingsAfter, statements } from "../core/sql.js";
 import {
   html,
   onText,
@@ -83,7 +83,7 @@ async function runAll(all) {
     const outcome = { statement, ms: -performance.now() };
     try {
       outcome.result = await run(statement, { settings: settings.value, signal: stop.signal });
-      if (isSetting(statement)) settings.set([...settings.value, statement]);
+      settings.set(settingsAfter(settings.value, statement));
     } catch (error) {
       outcome.error = stop.signal.aborted
         ? new Error("Stopped. A change may still take effect.")
