@@ -254,6 +254,24 @@ test("a user sees and calls a module only with USE MODULE, and the audit log has
   });
 });
 
+test("a key that may be forgotten is replaced only if no attempt can have run", async () => {
+  const lost = { code: 1105, message: "the outcome is unknown" };
+  const expired = { ...lost, horizon: 1000 };
+  const failures = [expired, lost, expired];
+  const keys = /** @type {string[]} */ ([]);
+  const fail = async (/** @type {import("playwright-core").Route} */ route) => {
+    keys.push(route.request().headers()["idempotency-key"]);
+    await route.fulfill({ json: { status: 500, body: JSON.stringify(failures.shift()) } });
+  };
+
+  await openCall("reserve");
+  await tab.page.route("**/call?*", fail, { times: failures.length });
+  await tab.call({ show: "otello", seat: "1", guest: "ida" }, "may have taken effect");
+  await tab.sees(/3 attempts/, tab.card("Answer"));
+  assert.match(keys.join(), /^quorate-\d{10}-\w+,(quorate-4600-\w+),\1$/);
+  await tab.go("module", "seats");
+});
+
 test("the form follows a swap, and keeps what was typed", async () => {
   await cluster.sql(`INSTALL MODULE FROM '${moduleFile("seats@2.0.0")}'`);
   await openCall("reserve");

@@ -10,6 +10,8 @@ const ATTEMPT_MS = 20_000;
 const MODULE_ABORTED = 1815;
 /** The error for a disk that is nearly full. It can last until somebody makes room. */
 const DISK_FULL = 1021;
+/** The distance from the latest forgotten date of keys to that of a new key, in seconds. */
+const HORIZON_LEAD_SECONDS = 3600;
 const [OK, FORBIDDEN, FAILED, UNAVAILABLE] = [200, 403, 500, 503];
 
 /** @import { Description, ServiceCall } from "../../core/offer.js" */
@@ -24,10 +26,20 @@ const [OK, FORBIDDEN, FAILED, UNAVAILABLE] = [200, 403, 500, 503];
  * @typedef {object} CallAnswer
  * @property {number} [status] that of the service, if it has answered
  * @property {string} [result] in JSON
- * @property {{error?: string, code?: number, message: string}} [failure]
+ * @property {{error?: string, code?: number, message: string, horizon?: number}} [failure]
  *
  * @typedef {CallAnswer & {attempts: number, ms: number, isInDoubt: boolean}} CallOutcome
  */
+
+/**
+ * Returns a key with a date, by which the cluster refuses the key once it may have forgotten it.
+ * @param {number} date in seconds since 1970
+ */
+function newKey(date) {
+  // Pages without TLS have no `crypto.randomUUID`.
+  const random = [...crypto.getRandomValues(new Uint8Array(16))];
+  return `quorate-${date}-${random.map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
+}
 
 /**
  * @param {Description} module
@@ -37,9 +49,7 @@ const [OK, FORBIDDEN, FAILED, UNAVAILABLE] = [200, 403, 500, 503];
  */
 export function newRequest(module, called, body) {
   const path = `console/call?${new URLSearchParams({ module: module.name, call: called.name })}`;
-  // Pages without TLS have no `crypto.randomUUID`.
-  const random = [...crypto.getRandomValues(new Uint8Array(16))];
-  const key = random.map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  const key = newKey(Math.floor(Date.now() / 1000));
   const hasKey = called.is_command && module.has_idempotency_keys;
   return { path, body, isCommand: called.is_command, key: hasKey ? key : undefined };
 }
@@ -53,8 +63,10 @@ export const isRepeatable = (request) => !request.isCommand || request.key !== u
  */
 function failureIn(status, body) {
   try {
-    const { error, code, message } = JSON.parse(body);
-    if (typeof message === "string") return { error: String(error), code: Number(code), message };
+    const { error, code, message, horizon } = JSON.parse(body);
+    if (typeof message === "string") {
+      return { error: String(error), code: Number(code), message, horizon };
+    }
   } catch {
     // The host answers with a text while the module cannot word the error.
   }
@@ -104,9 +116,15 @@ export async function send(request, wasLost) {
   let mayHaveRun = wasLost;
   for (let attempts = 1; ; attempts++) {
     const { isLost = false, isBusy, isJudged, ...answer } = await attempt(request);
-    mayHaveRun ||= isLost;
+
+    // Only a key with which nothing can have run may be replaced. Its date came from a slow clock.
+    const horizon = answer.failure?.horizon;
+    const isExpired = horizon !== undefined;
+    if (isExpired && !mayHaveRun) request.key = newKey(horizon + HORIZON_LEAD_SECONDS);
+    else mayHaveRun ||= isLost;
+
     const mayPass = isBusy && answer.failure?.code !== DISK_FULL;
-    const goesOn = mayPass || (isLost && isRepeatable(request));
+    const goesOn = isExpired ? !mayHaveRun : mayPass || (isLost && isRepeatable(request));
     if (!goesOn || attempts === ATTEMPTS_MAX) {
       const isInDoubt = request.isCommand && mayHaveRun && !isJudged;
       return { ...answer, attempts, ms: performance.now() - began, isInDoubt };
