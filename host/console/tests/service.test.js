@@ -175,6 +175,18 @@ test("a query's result and a table's rows stay current, and a hidden tab has no 
   await tab.page.reload();
 });
 
+test("the SELECT of a table's page runs again without a write, because time passes", async () => {
+  const runs = async () => {
+    const metrics = await (await fetch(`${tab.url}api/v1/console/metrics`)).text();
+    return Number(/^quorate_live_query_runs_total\{module="seats"\} (\d+)/m.exec(metrics)?.[1]);
+  };
+  await openTable("seats");
+  await tab.sees(/^live$/, tab.card("Rows"));
+
+  const before = await runs();
+  await eventually(async () => assert((await runs()) >= before + 3));
+});
+
 test("structs, options and wide integers arrive whole, and hostile text stays text", async () => {
   await openCall("announce");
   const example = await tab.page.getByLabel("show", { exact: true }).inputValue();

@@ -178,9 +178,9 @@ impl Snapshot {
         }
     }
 
-    /// Hides the relations of all modules but the chosen one.
-    pub fn without_other_modules(self) -> Self {
-        Self { has_other_modules: false, ..self }
+    /// Hides the relations of all modules but the chosen one, and gives that one the time of a run.
+    pub fn for_live_query(self, time_us: u64) -> Self {
+        Self { has_other_modules: false, time_us, ..self }
     }
 
     /// Makes each lookup of an application's table fail.

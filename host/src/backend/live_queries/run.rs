@@ -123,7 +123,7 @@ impl Execution {
             }
             QueryKind::Select { scope, sql } => {
                 let active = chosen(&self.view, &self.caller, module)?.clone();
-                (active, self.select((scope, sql), &recorder, deadline))
+                (active, self.select((scope, sql), (&recorder, time_us), deadline))
             }
         };
         let cost = turns::cost(thread_time().saturating_sub(thread_began), began.elapsed());
@@ -153,7 +153,7 @@ impl Execution {
             LiveResult::of_failure(503, full)
         });
 
-        let (exact_time, valid_time) = self.valid_times(&reads, time_us).unzip();
+        let (exact_time, valid_time) = Self::valid_times(&reads, time_us).unzip();
         let ended = Instant::now();
         let valid_until = valid_time.map(|time| (began + time).max(ended + VALID_TIME_MIN));
         Ok(Some(Run {
@@ -173,11 +173,9 @@ impl Execution {
 
     /// Returns how long the result of a run is exact, and after which time the query runs again.
     /// Returns `None` if the result does not depend on the time.
-    fn valid_times(&self, reads: &Reads, time_us: u64) -> Option<(Duration, Duration)> {
-        // Each scan of a table fetches the context, so that says nothing about a `SELECT`.
-        let is_call = matches!(self.query.kind, QueryKind::Call(_));
+    fn valid_times(reads: &Reads, time_us: u64) -> Option<(Duration, Duration)> {
         match reads.valid_until_us {
-            None if reads.has_clock && is_call => Some((Duration::ZERO, CLOCK_INTERVAL)),
+            None if reads.has_clock => Some((Duration::ZERO, CLOCK_INTERVAL)),
             None | Some(u64::MAX) => None,
             Some(until_us) => {
                 let named = Duration::from_micros(until_us.saturating_sub(time_us));
@@ -219,7 +217,7 @@ impl Execution {
     fn select(
         &self,
         (scope, sql): (&Scope, &str),
-        recorder: &Arc<ReadRecorder>,
+        (recorder, time_us): (&Arc<ReadRecorder>, u64),
         deadline: std::time::Instant,
     ) -> Result<LiveResult, ReadError> {
         // The host itself decides which tables the caller may read.
@@ -231,7 +229,7 @@ impl Execution {
             ..StatementContext::without_session(deadline.into())
         };
         let view = self.view.recording(Arc::clone(recorder));
-        let tables = Snapshot::of_module(view, None, &context, deadline).without_other_modules();
+        let tables = Snapshot::of_module(view, None, &context, deadline).for_live_query(time_us);
         let limits = query::Limits {
             deadline,
             memory_bytes: self.module.cluster.config().get().query_mem_limit,
