@@ -122,7 +122,7 @@ pub enum Feature {
     KeyHorizons,
     /// A version that widens access, or whose effect on stored rows is unknown, needs the token.
     CautiousSwaps,
-    /// During a pause, a job waits if only the leap has made it due.
+    /// During a pause, a job or a scheduled activation waits if only the leap has made it due.
     JobsWaitAfterLeap,
 }
 

@@ -39,7 +39,7 @@ pub(in crate::cluster) struct Due {
 /// one, so that none holds up another, and together they rest as one does.
 pub(in crate::cluster) async fn propose_in_places(
     cluster: &Cluster,
-    next: fn(&Place) -> Option<(PlaceCommand, u64)>,
+    next: impl Fn(&Place) -> Option<(PlaceCommand, u64)>,
     applied: fn(&Place),
 ) {
     let of_default = |view: &MachineView| {

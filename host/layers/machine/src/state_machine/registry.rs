@@ -21,8 +21,8 @@ use super::rules::Rules;
 use super::signature::Signed;
 use crate::types::timekeeping::Timekeeping;
 use crate::types::{
-    ActivationRequest, ActivationTime, ClusterId, Frontend, Generation, Level, Levels, Lsn,
-    ModuleDigest, ModuleManifest, NodeId, Outcome, RaftType, Range, StoredMembership, View,
+    ActivationRequest, ActivationTime, ClusterId, Feature, Frontend, Generation, Level, Levels,
+    Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, RaftType, Range, StoredMembership, View,
     ViewError, format_time,
 };
 use crate::wasm::CompilePriority;
@@ -330,6 +330,13 @@ impl Scheduled {
             (None, ActivationTime::Now) => false,
             (None, ActivationTime::After(_)) => true,
         }
+    }
+
+    /// Returns whether the activation waits for the end of a pause, because a leap may have passed
+    /// over its time.
+    pub fn waits_after_leap(&self, level: Level, timekeeping: &Timekeeping) -> bool {
+        let (Some(pause), Some(due_us)) = (timekeeping.pause, self.time_us) else { return false };
+        level.has(Feature::JobsWaitAfterLeap) && pause.has_made_due(self.since, due_us)
     }
 
     /// Describes the due time for people.

@@ -8,10 +8,14 @@ use crate::types::PlaceCommand;
 
 /// Proposes scheduled activations when they are due, while this frontend leads. Never returns.
 pub async fn run_schedule(cluster: Cluster) {
-    propose_in_places(&cluster, scheduled, |_| {}).await;
+    propose_in_places(&cluster, |place: &Place| scheduled(&cluster, place), |_| {}).await;
 }
 
-fn scheduled(place: &Place) -> Option<(PlaceCommand, u64)> {
+fn scheduled(cluster: &Cluster, place: &Place) -> Option<(PlaceCommand, u64)> {
     let scheduled = place.scheduled.as_ref()?;
+    let view = cluster.machine().view();
+    if scheduled.waits_after_leap(view.level(), view.timekeeping()) {
+        return None;
+    }
     Some((PlaceCommand::RunScheduled { since: scheduled.since }, scheduled.time_us?))
 }

@@ -14,7 +14,7 @@
 //!
 //! A scheduled activation is stored in the state. If it has an LSN, it takes effect at the first
 //! entry with commands from that LSN on, before these commands. If it has a time, the leader
-//! proposes a command at that time.
+//! proposes a command at that time, or after a leap of the time at the end of the pause.
 //!
 //! [`Registry::check_activation`]: crate::state_machine::registry::Registry::check_activation
 
@@ -68,6 +68,8 @@ impl Host<'_> {
         let (lsn, time_us) = (self.context.lsn, self.context.time_us);
         let scheduled = self.place().scheduled.clone();
         let due = scheduled.filter(|one| one.since == since && one.is_due(lsn, time_us));
+        let due = due
+            .filter(|one| !one.waits_after_leap(self.registry.level, &self.registry.timekeeping));
         let Some(Scheduled { order, caller, .. }) = due else { return outcome(Ok(0)) };
         self.keep_scheduled(None);
         self.carry_out(&order, caller)

@@ -5,7 +5,10 @@ use quorate_wire::Codec;
 use super::cluster::*;
 use super::support::*;
 use crate::types::timekeeping::{ClockCommand, PAUSE_US, Timekeeping};
-use crate::types::{Action, HostCommand, Level, Levels, NodeId, Outcome};
+use crate::types::{
+    Action, ActivationRequest, ActivationTime, HostCommand, Level, Levels, ModuleCommand, NodeId,
+    Outcome,
+};
 
 const DAY_US: u64 = 86_400_000_000;
 
@@ -90,6 +93,29 @@ fn from_level_10_on_a_job_that_only_the_leap_has_made_due_waits_for_the_end_of_t
         cluster.clock(ClockCommand::ReviewJobs);
         run_first_job(&mut cluster);
         assert_eq!(cluster.node.value("a"), Some("v".into()));
+    }
+}
+
+#[test]
+fn from_level_10_on_a_scheduled_activation_waits_after_a_leap_too() {
+    for (level, waits) in [(Level::NINTH, false), (Level::TENTH, true)] {
+        let mut cluster = Cluster::timed_at(&Disk::memory(), level);
+        let second = Guest::written("m", "2.0.0", 1, &[]);
+        cluster.ready(&second);
+        let order = ActivationRequest::new(second.digest(), Some(Guest::first().digest()));
+        let order = ActivationRequest { when: ActivationTime::After(30 * DAY_US), ..order };
+        cluster.host(HostCommand::ModuleCommand(ModuleCommand::Activate(order)));
+        let since = cluster.log.lsn();
+        let run = HostCommand::ModuleCommand(ModuleCommand::RunScheduled { since });
+
+        cluster.clock(ClockCommand::Pause { age_us: 10 * DAY_US, is_leap: true });
+        cluster.log.time_us = 400 * DAY_US;
+        cluster.host(run.clone());
+        assert_eq!(cluster.active().0 != second.digest(), waits);
+
+        cluster.clock(ClockCommand::Confirm);
+        cluster.host(run);
+        assert_eq!(cluster.active().0, second.digest());
     }
 }
 
