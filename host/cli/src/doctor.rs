@@ -1,6 +1,7 @@
 //! `quorate doctor`: checks a frontend and its machine, before a start or while it runs.
 
 mod production;
+mod readers;
 mod refused;
 
 use std::io;
@@ -125,7 +126,7 @@ async fn findings(
                 answering.get_or_insert_with(|| client.clone());
                 if !is_listed {
                     found.extend(frontends(&mut client).await?);
-                    found.extend(logins(&mut client).await?);
+                    found.extend(changed_access(&mut client, config).await?);
                     if warehouses.is_empty() {
                         let listed = listed_warehouses(&mut client).await?;
                         has_lake = Some(listed.is_some());
@@ -248,15 +249,21 @@ async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
     Ok(problems)
 }
 
-/// Returns a warning for each user or group whose login `quorate upgrade` will change.
-async fn logins(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
+/// Returns a warning for each user or group whose access changes with the upgrade to this release.
+async fn changed_access(client: &mut Client, config: &Config) -> anyhow::Result<Vec<Finding>> {
     let shown = rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
     let level = shown.rows.iter().find_map(|row| table::cell(&shown, row, "Level")?.parse().ok());
     let level = level.map_or(quorate::types::Level::FIRST, quorate::types::Level);
 
     let effects = crate::upgrade::accounts::effects(client, level).await;
     let warning = |effect| Verdict::Warning.of("logins", format!("at `quorate upgrade`, {effect}"));
-    Ok(effects.into_iter().map(warning).collect())
+    let mut found: Vec<_> = effects.into_iter().map(warning).collect();
+
+    // From this level on, each frontend has asked for the grant since its start.
+    if !level.has(quorate::types::Feature::CautiousSwaps) {
+        found.extend(readers::check(client, config).await);
+    }
+    Ok(found)
 }
 
 /// Returns the warehouses of the cluster, or `None` if no module has a table of them.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use quorate_tests::application::Application;
 use quorate_tests::watch::{Watch, query};
-use quorate_tests::{eventually, eventually_within};
+use quorate_tests::{eventually, eventually_within, modules};
 use serde_json::json;
 
 use super::level_eight::{PROTECTED_TABLES, assert_all_parts};
@@ -54,6 +54,28 @@ fn plan_and_doctor_name_the_logins_that_change_with_the_level_and_not_before() {
     assert_eq!(status_with_token(), 401);
     let own = release.sql("etl", "SHOW AUTHENTICATION");
     assert_eq!(own, ["'etl'@'%'\tYes\tCACHING_SHA2_PASSWORD\tNULL"]);
+}
+
+#[test]
+fn doctor_names_the_users_who_lack_the_grant_for_the_tables_of_a_guarded_service() {
+    let mut release = Release::with_archive(&FIRST, "0.6.0/data.tar.xz");
+    release.frontend.start_and_wait();
+    release
+        .quorate(&["module", "publish", modules::DEPOT_1, "--limit", "0"])
+        .expect(0, &["activated"]);
+    release.frontend.mariadb().ok(
+        "CREATE USER eve; CREATE USER ann; CREATE ROLE readers; CREATE ROLE clerks; \
+         GRANT USE MODULE ON MODULE depot TO ROLE readers; GRANT readers TO ROLE clerks; \
+         GRANT clerks TO ann",
+    );
+
+    let meta_dir = format!("meta_dir={}", release.meta_dir());
+    let examined = release
+        .quorate(&["doctor", "--set", &meta_dir, "--endpoints", &release.frontend.rpc()])
+        .out;
+    let line = examined.lines().find(|line| line.contains("ON MODULE depot")).unwrap_or_default();
+    let named = ["'eve'@", "'ann'@", "'root'@"].map(|user| line.contains(user));
+    assert_eq!(named, [true, false, false], "{examined}");
 }
 
 fn client(release: &Release, module: &'static str) -> Application {
