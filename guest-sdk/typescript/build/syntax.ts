@@ -11,7 +11,9 @@ export interface SyntaxNode {
   computed?: boolean;
   declare?: boolean;
   shorthand?: boolean;
+  kind?: string;
   name?: string;
+  operator?: string;
   argument?: SyntaxNode;
   arguments?: SyntaxNode[];
   body?: SyntaxNode | SyntaxNode[];
@@ -25,11 +27,13 @@ export interface SyntaxNode {
   init?: SyntaxNode | null;
   key?: SyntaxNode;
   left?: SyntaxNode;
+  object?: SyntaxNode;
   param?: SyntaxNode | null;
   parameter?: SyntaxNode;
   params?: SyntaxNode[];
   properties?: SyntaxNode[];
   property?: SyntaxNode;
+  right?: SyntaxNode;
   value?: SyntaxNode;
 }
 
@@ -57,13 +61,18 @@ export function isFunction({ type }: SyntaxNode): boolean {
   return /Function|Method|^Class\w*Property$/.test(type);
 }
 
-/** Returns the variables that a pattern, such as `{ a, b: [c] }`, declares or assigns. */
-export function namesIn(pattern: SyntaxNode | null | undefined): string[] {
+/** Returns the variables and members that a pattern, such as `{ a, b: [c.d] }`, writes. */
+export function targetsIn(pattern: SyntaxNode | null | undefined): SyntaxNode[] {
   if (!pattern) return [];
-  if (pattern.type === "Identifier") return [pattern.name ?? ""];
+  if (pattern.type === "Identifier" || pattern.type === "MemberExpression") return [pattern];
   const { properties = [], elements = [], value, left, argument, parameter, expression } = pattern;
   const parts = [...properties, ...elements, value, left, argument, parameter, expression];
-  return parts.flatMap(namesIn);
+  return parts.flatMap(targetsIn);
+}
+
+/** Returns the variables that a pattern declares or assigns. */
+export function namesIn(pattern: SyntaxNode | null | undefined): string[] {
+  return targetsIn(pattern).flatMap(({ name }) => name ?? []);
 }
 
 /** Returns the variables, or the class or function, that a statement declares. */

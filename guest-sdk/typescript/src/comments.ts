@@ -6,4 +6,6 @@ export {
   isLoading as __quorateIsLoading,
   keep as __quorateKeep,
   keepClass as __quorateKeepClass,
+  keepValue as __quorateKeepValue,
+  written as __quorateWritten,
 } from "./variables.ts";

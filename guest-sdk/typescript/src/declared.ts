@@ -7,7 +7,7 @@ import { host } from "./host.ts";
 import type { DeclaredKey } from "./keys.ts";
 import { checkDistinct, checkedNumber } from "./names.ts";
 import { type Form, type Member, Type } from "./types.ts";
-import { explainingFrozen, freezeVariables } from "./variables.ts";
+import { freezeVariables } from "./variables.ts";
 
 /** Tag 255 belongs to the host. */
 const TAG_MAX = 254;
@@ -206,12 +206,12 @@ export function finish(name: string, version: string, sources: VisibleSources): 
   for (const type of seenByClients) types.positionOf(type);
   checkDistinct(types.names(), "types that clients see");
 
-  const functions: AnyFunction[] = [];
+  const functions: unknown[] = [];
   const numbered = JSON.stringify({ ...service, name, version }, (_, value) => {
     if (value instanceof Type) return types.positionOf(value);
     return typeof value === "function" ? functions.push(value) - 1 : value;
   });
   const description = JSON.stringify({ ...JSON.parse(numbered), types: types.all });
-  const explained = freezeVariables() ? functions.map(explainingFrozen) : functions;
-  host.declare(description, explained, context, Failure);
+  freezeVariables();
+  host.declare(description, functions, context, Failure);
 }

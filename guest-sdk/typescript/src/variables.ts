@@ -7,12 +7,13 @@ const REASON =
   "each call begins with the variables as they were after loading, so the change would be lost. " +
   "Keep the value in a table, or declare the variable inside the function";
 
-/** The classes whose content `Object.freeze` does not protect, and their methods that change it. */
-const CONTAINERS = [Map, Set, WeakMap, WeakSet, Date];
-const CHANGING_METHOD = /^(set|add|delete|clear|getOrInsert)/;
+/** The class from which all typed arrays inherit. */
+const TypedArray: typeof Uint8Array = Object.getPrototypeOf(Uint8Array);
 
-/** The words of QuickJS for a write to a frozen object. Its error has no code. */
-const FROZEN_WORDS = /read-only|not extensible|could not delete/;
+/** The classes whose methods change their content, and those methods. */
+const CONTAINERS = [Array, TypedArray, DataView, Map, Set, WeakMap, WeakSet, Date];
+const CHANGING_METHOD =
+  /^(set|add|delete|clear|getOrInsert|push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin)/;
 
 /** True while the top level of the files runs. */
 export let isLoading = true;
@@ -21,6 +22,10 @@ export let isLoading = true;
 const kept: [name: string, read: () => unknown][] = [];
 /** The prototypes of the author's classes. The objects of a package may have caches. */
 const ownPrototypes = new Set<unknown>();
+/** The objects that no call may change, each with the name of its variable. */
+const constants = new Map<unknown, string>();
+/** The changing methods of each container that has been met. */
+const methodsOfContainers = new Map<unknown, string[]>();
 
 /** The build calls this after each declaration that a function may see later. */
 export function keep(name: string, read: () => unknown): void {
@@ -31,6 +36,26 @@ export function keep(name: string, read: () => unknown): void {
 export function keepClass(name: string, read: () => { prototype: unknown }): void {
   ownPrototypes.add(read().prototype);
   keep(name, read);
+}
+
+/** The build wraps each value for a private field or for a member of `globalThis` in this. */
+export function keepValue<V>(name: string, value: V): V {
+  if (isLoading && Object(value) === value) keep(name, () => value);
+  return value;
+}
+
+/** The build wraps each object in this whose member is written. `member` is empty if unknown. */
+export function written<V>(member: string, object: V): V {
+  const name = constants.get(object);
+  // A setter may write to a table.
+  if (name !== undefined && !hasSetter(object, member)) refuseChange(name);
+  return object;
+}
+
+function hasSetter(object: unknown, member: string): boolean {
+  if (object === null) return false;
+  const found = Object.getOwnPropertyDescriptor(object, member);
+  return found ? found.set !== undefined : hasSetter(Object.getPrototypeOf(object), member);
 }
 
 /** The build wraps each assignment to a variable of an outer function or of a file in this. */
@@ -52,16 +77,24 @@ function isOwnData(value: unknown): value is object {
   return (
     prototype === null ||
     value instanceof Iterator ||
+    ArrayBuffer.isView(value) ||
     ownPrototypes.has(prototype) ||
-    [Object, Array, ...CONTAINERS].some((known) => known.prototype === prototype)
+    [Object, ...CONTAINERS].some((known) => known.prototype === prototype)
   );
 }
 
 function changingMethods(value: object): string[] {
   if (value instanceof Iterator) return ["next"];
   const container = CONTAINERS.find((known) => value instanceof known);
-  const methods = container ? Object.getOwnPropertyNames(container.prototype) : [];
-  return methods.filter((method) => CHANGING_METHOD.test(method));
+  if (!container) return [];
+
+  // A large constant has thousands of arrays, and the loading has limited fuel.
+  let methods = methodsOfContainers.get(container);
+  methods ??= Object.getOwnPropertyNames(container.prototype).filter((method) =>
+    CHANGING_METHOD.test(method),
+  );
+  methodsOfContainers.set(container, methods);
+  return methods;
 }
 
 function partsOf(value: object): unknown[] {
@@ -71,40 +104,29 @@ function partsOf(value: object): unknown[] {
   return value instanceof Set ? [...parts, ...value] : parts;
 }
 
-/** Ends the loading, and freezes the objects of all variables. Returns whether there are any. */
-export function freezeVariables(): boolean {
+/** Ends the loading, and freezes the objects of all variables. */
+export function freezeVariables(): void {
   isLoading = false;
-  let hasFrozen = false;
 
   // The loop also meets the parts that it adds, and each of them once.
   const names = new Map(kept.splice(0).map(([name, read]) => [read(), name]));
   for (const [value, name] of names) {
     if (!isOwnData(value)) continue;
+    constants.set(value, name);
+
+    const refuse = refuseChange.bind(undefined, name);
+    for (const method of changingMethods(value)) {
+      Reflect.defineProperty(value, method, { value: refuse });
+    }
+
+    // A typed array cannot be frozen, and has only numbers.
+    if (ArrayBuffer.isView(value)) continue;
     for (const part of partsOf(value)) {
       if (Object(part) === part && !names.has(part)) names.set(part, name);
     }
-
-    for (const method of changingMethods(value)) {
-      Reflect.defineProperty(value, method, { value: refuseChange.bind(undefined, name) });
-    }
-    hasFrozen ||= !Object.isFrozen(value);
     Object.freeze(value);
   }
 
+  constants.set(globalThis, "globalThis");
   ownPrototypes.clear();
-  return hasFrozen;
-}
-
-/** Returns a function whose write to a frozen object fails with the cause. */
-export function explainingFrozen(run: (...values: never[]) => unknown): typeof run {
-  return (...values) => {
-    try {
-      return run(...values);
-    } catch (error) {
-      if (error instanceof TypeError && FROZEN_WORDS.test(error.message)) {
-        error.message += `. A call cannot change an object outside of its function: ${REASON}`;
-      }
-      throw error;
-    }
-  };
 }

@@ -225,10 +225,22 @@ test("jobs run in the order of their times, at those times, and for the host", (
 
 test("a call that changes a variable from outside of its function fails with the cause", () => {
   const change = (way: string) => () => probe().call("change", { way });
-  for (const name of ["next", "last", "seen", "rows", "started", "numbers"]) {
+  for (const name of [
+    "next",
+    "last",
+    "seen",
+    "rows",
+    "started",
+    "numbers",
+    "bytes",
+    "globalThis",
+  ]) {
     aborts(change(name), new RegExp(`variables.ts:\\d+:\n.*the variable '${name}': .* be lost`));
   }
   for (const way of ["pattern", "given", "count", "names", "ids", "cents", "counter", "made"]) {
+    aborts(change(way), /variables.ts:\d+:\n.*cannot change .* be lost/);
+  }
+  for (const way of ["filled", "hits", "greeted", "deleted"]) {
     aborts(change(way), /variables.ts:\d+:\n.*cannot change .* be lost/);
   }
   assert.equal(change("harmless")(), "2,1,1,5,1,7,ann,bob,t");

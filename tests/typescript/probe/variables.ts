@@ -8,11 +8,24 @@ const seen = new Set<number>();
 const rows = new Map([[1, { cents: 5 }]]);
 const started = new Date(0);
 const numbers = [1, 2, 3].values();
+const bytes = new Uint8Array(4);
 const vowels = /[aeiou]/g;
 
 class Counter {
   static made = 0;
   value = 0;
+  #hits = 0;
+  #names = new Set<string>();
+
+  hit() {
+    return ++this.#hits;
+  }
+
+  greet() {
+    return this.#names.add("ann").size;
+  }
+
+  set ignored(_value: number) {}
 }
 const counter = new Counter();
 
@@ -31,6 +44,11 @@ function raised(next: number) {
   return raise();
 }
 
+function mark(marks: Uint8Array) {
+  marks[0] = 1;
+  return marks.length;
+}
+
 export const changes: Record<string, () => unknown> = {
   next: () => next++,
   pattern: () => ([next] = [9]),
@@ -46,10 +64,17 @@ export const changes: Record<string, () => unknown> = {
   numbers: () => numbers.next(),
   counter: () => counter.value++,
   made: () => Counter.made++,
+  bytes: () => mark(bytes),
+  filled: () => bytes.fill(1),
+  hits: () => counter.hit(),
+  greeted: () => counter.greet(),
+  deleted: () => delete ids.ann,
+  globalThis: () => ((globalThis as { calls?: number }).calls = 1),
 
   harmless: () => {
     const [own, copy] = [sequence(), structuredClone(state)];
     copy.inner.names.push("bob");
+    counter.ignored = new Counter().hit() + new Counter().greet() + mark(bytes.slice());
     const found = [next, own.next(), own.give(), raised(4), ++new Counter().value, ...seen];
     return [...found, ...copy.inner.names, "tea".replace(vowels, "")];
   },
