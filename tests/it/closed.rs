@@ -11,6 +11,9 @@ use quorate_tests::closing::{assert_start_refused, distribute_ca, with_ca};
 use quorate_tests::writes::write_during;
 use quorate_tests::{Cluster, Ended, Frontend, Mariadb, binary, eventually, run_program};
 
+/// Exit code of `quorate start` if the frontend was dropped.
+const EXPELLED: i32 = 66;
+
 /// Prepares a frontend without `insecure`, whose configuration file is in its own folder.
 fn closed(dir: &Path, helper: Option<&Frontend>) -> Frontend {
     let mut frontend = Frontend::new(dir, helper.map(Frontend::address), None);
@@ -183,6 +186,14 @@ fn frontends_join_by_tokens_also_after_the_loss_of_the_founder() {
     assert_eq!(start(&mut late), password);
     assert_eq!(fs::read(late.secret_file("ca.crt")).ok(), Some(ca));
     local(&late, &["sql", "CREATE DATABASE late"]).expect(0, &[]);
+
+    // A dropped frontend keeps the key of the CA, but its certificate does not bring it back.
+    let root = cluster.frontends[0].mariadb();
+    root.ok(&format!("ALTER SYSTEM DROP OBSERVER '{}'", late.address()));
+    late.expect_end(EXPELLED, &["was dropped from the cluster"]);
+    late.start();
+    late.expect_end(EXPELLED, &[]);
+    assert_eq!(root.ok("SHOW FRONTENDS").of_frontend(&late, "Role"), None);
 }
 
 #[test]
