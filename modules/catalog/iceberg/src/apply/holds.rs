@@ -108,7 +108,12 @@ pub fn run_job(
 /// # Errors
 /// Fails unless it may save backups, or work for all catalogs.
 pub fn check_backups(access: &Access<'_>) -> Result<(), Denied> {
-    check_worker(access).or_else(|_| access.check_system(SystemPrivilege::Repository))
+    // The host lets these two privileges together stand for `BACKUP`.
+    let wider = [SystemPrivilege::Repository, SystemPrivilege::Grant];
+    if access.maintains() || wider.into_iter().all(|privilege| access.may_system(privilege)) {
+        return Ok(());
+    }
+    access.check_system(SystemPrivilege::Backup)
 }
 
 impl Change<'_> {

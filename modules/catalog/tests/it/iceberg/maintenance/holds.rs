@@ -379,6 +379,26 @@ fn alter_on_a_table_neither_ends_a_hold_nor_deletes_files_nor_shows_other_tables
 }
 
 #[test]
+fn a_backup_job_ends_the_pin_of_a_backup_and_a_subscriber_does_not() {
+    for privileges in [&["BACKUP"][..], &["REPOSITORY", "GRANT"], &["REPOSITORY"], &["GRANT"]] {
+        let mut client = Client::with_table();
+        let lsn = client.sql("HOLD BACKUP").remove(0);
+        for &privilege in privileges {
+            client.harness.accounts.grant(privilege, JACK);
+        }
+        client.log_in(JACK);
+
+        let refusal = matches!(privileges, ["REPOSITORY" | "GRANT"]).then_some(5203);
+        for statement in
+            [&format!("RELEASE BACKUP {lsn}"), "HOLD BACKUP", "RELEASE BACKUPS BEFORE 1000"]
+        {
+            let code = client.harness.text(statement).err().map(|failure| failure.code);
+            assert_eq!(code, refusal, "{privileges:?}: {statement}");
+        }
+    }
+}
+
+#[test]
 fn long_lists_of_holds_come_whole() {
     let mut client = Client::with_table();
     (0..70).for_each(|number| drop(client.create(&format!("t{number}"))));
