@@ -159,9 +159,10 @@ fn the_files_of_a_scheduled_backup_stay_until_a_full_series_has_replaced_it() {
 }
 
 #[test]
-fn a_saved_backup_is_held_on_request_and_ends_at_its_hold_while_others_write() {
+fn a_saved_backup_is_held_by_default_and_ends_at_its_hold_while_others_write() {
     let mut site = Site::start();
-    site.quorate("snapshot save plain.qbk").expect(0, &[UNHELD]);
+    site.quorate("snapshot save plain.qbk --hold 0s").expect(0, &[UNHELD]);
+    site.quorate("snapshot save stale.qbk --stale").expect(0, &[UNHELD]);
     site.quorate("snapshot save absent/held.qbk --hold 30d").expect(2, &["cannot write"]);
     assert_eq!(site.held(), 0);
     let (client, (done, until)) = (site.sql(), std::sync::mpsc::channel::<()>());
@@ -170,7 +171,7 @@ fn a_saved_backup_is_held_on_request_and_ends_at_its_hold_while_others_write() {
             client.ok(&"CREATE DATABASE busy; DROP DATABASE busy FORCE;".repeat(20));
         }
     });
-    let held = site.quorate("snapshot save held.qbk --hold 30d");
+    let held = site.quorate("snapshot save held.qbk");
     drop(done);
     writer.join().expect("all writes succeed");
     let lsn: u64 =
@@ -287,6 +288,7 @@ fn a_backup_is_taken_although_its_hold_fails_and_a_warehouse_is_not() {
     assert!(site.quorate("status --json").out.contains(UNHELD));
     site.quorate("snapshot save held.qbk --hold 1h").expect(1, &[UNHELD, "can be restored"]);
     site.quorate("snapshot verify held.qbk").expect(0, &[]);
+    site.quorate("snapshot save plain.qbk").expect(0, &[UNHELD, "can be restored"]);
     let refusal = site.take_over().expect_err("the module traps");
     assert!(refusal.contains("Nothing was taken over"), "{refusal}");
     assert!(!site.dir.path().join("lake").exists());

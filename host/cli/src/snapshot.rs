@@ -68,7 +68,7 @@ enum Verb {
         #[arg(long)]
         stale: bool,
         /// Let maintenance keep the files of Iceberg tables that the backup names for this time,
-        /// such as 30d
+        /// or 0s for none (default: 30d, and none with --stale)
         #[arg(long, value_name = "TIME", conflicts_with = "stale", value_parser = save::hold_time)]
         #[arg(hide = !HAS_LAKE)]
         hold: Option<Duration>,

@@ -27,6 +27,9 @@ const STANDARD_OUTPUT: [&str; 4] = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self
 /// Time limit for ending the hold of a backup that has failed.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The time for which the files of a backup are pinned without `--hold`.
+const DEFAULT_PIN_TIME: Duration = Duration::from_hours(30 * 24);
+
 /// The options that the frontend gets.
 #[derive(Clone, Copy)]
 pub struct Wishes {
@@ -34,10 +37,19 @@ pub struct Wishes {
     pub hold: Option<Duration>,
 }
 
+impl Wishes {
+    /// Returns the time for which the backup's files are to be pinned. A stale backup gets no pin,
+    /// because a pin is a write, which needs a leader.
+    fn pin_time(self) -> Option<Duration> {
+        Some(self.hold.unwrap_or(DEFAULT_PIN_TIME)).filter(|time| !self.stale && !time.is_zero())
+    }
+}
+
 /// Parses the value of `--hold`.
 pub fn hold_time(text: &str) -> Result<Duration, &'static str> {
-    let time = humantime::parse_duration(text).ok().filter(|time| time.as_secs() > 0);
-    time.ok_or("write a time of at least a second, such as 30d or 12h")
+    let time = humantime::parse_duration(text).ok();
+    let time = time.filter(|time| time.is_zero() || time.as_secs() > 0);
+    time.ok_or("write a time of at least a second, such as 30d or 12h, or 0s for no pin")
 }
 
 pub async fn save(
@@ -86,18 +98,22 @@ pub async fn save(
     tell_hold(wishes, hold)
 }
 
-/// Says whether the files of a saved backup are kept. Fails if they should be and are not.
+/// Says whether the files of a saved backup are kept. Fails if `--hold` has asked for that in vain.
+/// Without that option a missing pin is no failure, as for a scheduled backup.
 fn tell_hold(wishes: Wishes, hold: Option<BackupHold>) -> Result<(), Exit> {
     const UNHELD: &str = "maintenance keeps no files for this backup";
-    match (wishes.hold.map(humantime::format_duration), hold) {
+    let is_required = wishes.hold.is_some_and(|time| !time.is_zero());
+    match (wishes.pin_time().map(humantime::format_duration), hold) {
         (Some(time), Some(BackupHold::Kept(lsn))) => table::print_error(&format!(
             "maintenance keeps the files of LSN {lsn} for {time}, or until RELEASE BACKUP {lsn}"
         )),
-        (None, Some(BackupHold::Missing(_))) => {
-            table::print_error(&format!("note: {UNHELD}; --hold 30d would keep them for 30 days"));
+        (_, Some(BackupHold::Missing(why))) if is_required => {
+            return Err(anyhow!("{UNHELD}: {why}").into());
         }
-        (Some(_), Some(BackupHold::Missing(why))) => return Err(anyhow!("{UNHELD}: {why}").into()),
-        (Some(_), None) => return Err(too_old().context(UNHELD).into()),
+        (_, Some(BackupHold::Missing(why))) => {
+            table::print_error(&format!("warning: {UNHELD}: {why}"));
+        }
+        (_, None) if is_required => return Err(too_old().context(UNHELD).into()),
         _ => {}
     }
     Ok(())
@@ -178,7 +194,7 @@ fn parts(
 ) -> Result<(impl FnMut() -> NextPart + use<>, Option<BackupHold>), Exit> {
     let (runtime, stop) = (transfers.runtime.clone(), transfers.stop.clone());
     let mut request = tonic::Request::new(SaveSnapshotRequest { stale: wishes.stale });
-    if let Some(time) = wishes.hold {
+    if let Some(time) = wishes.pin_time() {
         request.metadata_mut().insert(BackupHold::SECONDS, time.as_secs().into());
     }
     let answer = runtime.block_on(client.save_snapshot(request));
