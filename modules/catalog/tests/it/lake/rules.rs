@@ -268,8 +268,14 @@ fn the_switch_of_an_unknown_rule_is_reported_and_can_be_ended() {
         WAREHOUSES.put(&mut client.harness.store, &id, &lake);
         assert!(format!("{:?}", client.harness.check()).contains("lacks that commit rule"));
         client.run("ALTER CATALOG lake SET ('comment' = 'still works')");
+        let failure = client.fail("CREATE TABLE lake.shop.a (a INT)");
+        assert!(failure.message.contains("rule.owner=required cannot evaluate"), "{failure}");
+
+        let (id, mut lake) = WAREHOUSES.iter(&client.harness.store).next().unwrap();
+        lake.properties.insert("rule.owner".into(), "warn:required".into());
+        WAREHOUSES.put(&mut client.harness.store, &id, &lake);
         let warned = warnings(&mut client, "CREATE TABLE lake.shop.a (a INT)");
-        assert!(warned[0].contains("rule.owner=required cannot evaluate"), "{warned:?}");
+        assert!(warned[0].contains("rule.owner=warn:required cannot evaluate"), "{warned:?}");
         client.run(&format!("ALTER CATALOG lake SET ('rule.owner' = '{end}')"));
         assert!(warnings(&mut client, "CREATE TABLE lake.shop.b (a INT)").is_empty());
         client.check();

@@ -146,7 +146,8 @@ impl Judge {
             &mut self.values,
         ));
 
-        // A switch whose rule this catalog lacks lets the change pass, with a warning.
+        // A rule that this catalog lacks might forbid the change. So its switch refuses the change,
+        // unless the rule would only have warned.
         let unknown = switches.unknown(&case.named().definition.properties);
         found.extend(unknown.into_iter().map(|(name, value)| {
             Objection {
@@ -155,7 +156,7 @@ impl Judge {
                     "this version of the catalog lacks it. Activate one that has it, or set the \
                      property to off"
                         .to_owned(),
-                warns: true,
+                warns: value.split(':').next() == Some(super::WARN),
                 has_failed: true,
             }
         }));
