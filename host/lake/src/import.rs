@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use self::lineage::{Lineage, trace};
+use self::lineage::{Lineage, is_ahead, trace};
 use crate::metadata::Metadata;
 use crate::reader::{Fault, PARALLEL, Reader};
-use crate::{Inventory, Place, State, Store};
+use crate::{Folder, Inventory, Place, Role, State, Store};
 
 /// A table or view of the old catalog.
 #[derive(Debug, Clone)]
@@ -84,7 +84,7 @@ pub async fn decide(store: &dyn Store, target: Target<'_>, offers: &[Offer]) -> 
 /// not matter for it. `away` is the reason why the store is not asked.
 async fn examine(
     reader: &Reader<'_>,
-    Target { warehouse, document_bytes_max, .. }: Target<'_>,
+    Target { inventory, warehouse, document_bytes_max }: Target<'_>,
     offer: &Offer,
     away: &Option<String>,
 ) -> Result<(Place, Place), Decision> {
@@ -102,19 +102,34 @@ async fn examine(
     if offer.namesake.as_ref() == Some(&document) {
         return Err(Decision::Known);
     }
+    // An unregistered table is not among these, because an import is its way back.
+    let dropped = inventory.folders.iter().find(|folder| {
+        matches!(folder.state, State::Recoverable | State::Purged)
+            && matches!(folder.role, Role::Table | Role::View)
+            && document.is_in(&folder.place)
+    });
     let read = match away {
         Some(reason) => Err(Fault::Failed(reason.clone())),
         None => reader.metadata(&document).await,
     };
     let metadata = match read {
         Ok(metadata) => metadata,
-        Err(Fault::Failed(reason)) if offer.namesake.is_none() => {
+        Err(Fault::Failed(reason)) if offer.namesake.is_none() && dropped.is_none() => {
             return Err(Decision::Try(document, reason));
         }
         Err(fault) => return Err(Decision::Skip(format!("cannot use {document}: {fault}"))),
     };
     if let Some(namesake) = &offer.namesake {
         return Err(compare(reader, namesake, (&document, &metadata)).await);
+    }
+    if let Some(dropped) = dropped
+        && !is_repair(inventory, dropped, &metadata)
+    {
+        return Err(Decision::Skip(format!(
+            "its location belongs to {}, which was dropped here. If you want it back, use \
+             RECOVER TABLE, or run `quorate lake register` with {document}",
+            dropped.owner
+        )));
     }
     if metadata.bytes > document_bytes_max {
         return Err(Decision::Skip(format!(
@@ -128,6 +143,14 @@ async fn examine(
         return Err(outside("location", &folder));
     }
     Ok((document, folder))
+}
+
+/// Returns whether the owner of a folder was dropped as [`compare`] advises: since the import, only
+/// the old catalog has committed to it.
+fn is_repair(inventory: &Inventory, dropped: &Folder, old: &Metadata) -> bool {
+    // Points in time may add further versions of the dropped table.
+    let mut versions = inventory.tables.iter().filter(|table| table.folder == dropped.place);
+    versions.all(|table| is_ahead(old, &table.document))
 }
 
 /// Decides about a table whose name is taken by the object with the document `own`.

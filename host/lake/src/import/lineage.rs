@@ -27,6 +27,11 @@ fn number(document: &Place) -> u64 {
     document_number(document.as_str())
 }
 
+/// Returns whether the old catalog has committed on top of the document `own` of this catalog.
+pub fn is_ahead(old: &Metadata, own: &Place) -> bool {
+    log(old).any(|earlier| earlier == *own)
+}
+
 /// Compares two different documents of one table.
 ///
 /// # Errors
@@ -36,7 +41,7 @@ pub async fn trace(
     (document, old): (&Place, &Metadata),
     (mut own, mut new): (Place, Metadata),
 ) -> Result<Lineage, Fault> {
-    if log(old).any(|earlier| earlier == own) {
+    if is_ahead(old, &own) {
         return Ok(Lineage::Ahead);
     }
     let is_later = old.version(document).is_after(&new.version(&own));

@@ -73,6 +73,25 @@ fn a_taken_name_is_compared_by_uuid_and_history() {
 }
 
 #[test]
+fn a_dropped_table_returns_only_if_the_old_catalog_is_ahead() {
+    // `Staged` is the state of an unregistered table.
+    for state in [State::Recoverable, State::Purged, State::Staged] {
+        let mut lake = Lake::new();
+        let own = lake.add("t", state, &[]);
+        lake.own("lake.shop.t", state, Role::Table, "t");
+        let [earlier, later] = [2, 4].map(|number| lake.write(("t", "t"), number, &[]));
+        for document in [&earlier, &own, &later] {
+            let decision = decided(&lake, &[(document.as_str(), None)]).remove(0);
+            if *document == later || state == State::Staged {
+                assert_eq!(decision, Decision::Take(document.clone()));
+            } else {
+                assert_skipped(&decision, "lake.shop.t, which was dropped");
+            }
+        }
+    }
+}
+
+#[test]
 fn without_keys_of_the_store_the_catalog_decides() {
     let lake = Lake::new();
     lake.store.lock().fails = Some(Box::new(|_| true));
