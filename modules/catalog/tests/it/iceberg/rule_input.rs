@@ -165,6 +165,18 @@ fn each_way_to_lose_rows_is_counted() {
 }
 
 #[test]
+fn a_rollback_from_an_unknown_total_exceeds_each_limit_of_lost_rows() {
+    let mut client = filled();
+    client.run_as_root(&["CREATE COMMIT RULE few ON CATALOG lake CHECK (lost_rows <= 1000)"]);
+    let mut commit = append(Some(1), 2);
+    commit["updates"][0]["snapshot"]["summary"] = json!({ "operation": "append" });
+    client.done("POST", ORDERS, &commit);
+
+    let failure = client.harness.text(&back_to(1)).unwrap_err();
+    assert!(errors::RULE_VIOLATED.is(&failure), "{failure}");
+}
+
+#[test]
 fn a_module_gets_a_changed_value_whole_or_learns_that_the_value_is_cut() {
     let mut client = Client::with_table();
     let seen = Seen::bind(&mut client, "CATALOG lake");

@@ -130,7 +130,8 @@ impl<'a> Data<'a> {
         let of_main = match self.advance(self.heads) {
             // The totals also fall if a compaction applies earlier equality deletes.
             Some(steps) => self.lost_by(steps),
-            None => before.unwrap_or(0).saturating_sub(after.unwrap_or(0)),
+            // Without the earlier total, the loss may have any size, so no limit must let it pass.
+            None => before.map_or(u64::MAX, |before| before.saturating_sub(after.unwrap_or(0))),
         };
         // The snapshots of another history have deleted no rows of this one.
         of_main.max(if self.case.is_replaced { 0 } else { self.lost_by(&self.summary.added) })
