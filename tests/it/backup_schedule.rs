@@ -131,7 +131,9 @@ fn a_location_that_is_wrong_or_unsafe_is_refused() {
 fn no_engine_gets_keys_for_backups_that_the_configuration_puts_into_a_table() {
     let (server, dir) = (S3::start(&Python::new()), crate::folder());
     let (warehouse, keys) = (format!("s3://{BUCKET}/lake"), dir.path().join("keys"));
-    let section = format!("[write {warehouse}]\ns3.access-key-id = a\ns3.secret-access-key = b\n");
+    let section = format!(
+        "[write {warehouse}]\ns3.access-key-id = a\ns3.secret-access-key = b\nvending.static = true"
+    );
     fs::write(&keys, section).expect("a test may write files");
     let mut cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend| {
         frontend.configure("engine_keys_file", keys.display());

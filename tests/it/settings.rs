@@ -38,6 +38,7 @@ fn a_start_checks_each_file_before_it_creates_anything() {
         ("root_password_file", "secret \n", "blank"),
         ("storage_keys_file", "\nAWS_ENDPOINT_URL=127.0.0.1:1", "line 2"),
         ("engine_keys_file", "[write s3://b]\ns3.assume-role = arn:x", "lasting keys"),
+        ("engine_keys_file", "[read gs://b]\ngcs.oauth2.token = x", "vending.static = true"),
     ] {
         let set = format!("{key}={}", write(dir.path(), "file", content));
         daemon.start(&["--set", &set]).expect(2, &[key, reason]);

@@ -11,6 +11,9 @@ use crate::documents::buckets::is_url;
 use crate::documents::keys::{Parsed, taken, titles};
 
 pub(super) const ENDPOINT: &str = "s3.endpoint";
+/// The setting that lets engines get the keys of a section unchanged. Its name has a dot, so that
+/// earlier releases accept a file with it.
+const STATIC: &str = "vending.static";
 
 /// The settings that decide which keys engines get, and who is asked for them.
 const PROTECTING: [&str; 11] = [
@@ -134,7 +137,9 @@ fn parse_entries(entries: Vec<(usize, Entry)>) -> Result<Parsed<Vec<Section>>, S
         }
         section.settings.insert(name, value);
     }
-    for Section { folder, settings, .. } in &sections {
+    for section in &mut sections {
+        let is_static = section.settings.remove(STATIC).is_some_and(|value| value == "true");
+        let Section { folder, settings, .. } = &*section;
         if settings.is_empty() {
             return Err(format!("the section of {folder} is empty"));
         }
@@ -148,6 +153,13 @@ fn parse_entries(entries: Vec<(usize, Entry)>) -> Result<Parsed<Vec<Section>>, S
                 }
                 warnings.push(message);
             }
+        }
+        if !(section.signs || section.is_temporary() || is_static) {
+            return Err(format!(
+                "the section of {folder} would give its lasting keys to the users of each table; \
+                 add {ROLE} = ARN for S3, or use {TEMPORARY} = table for Azure and Google Cloud. \
+                 If engines must get these keys, add {STATIC} = true"
+            ));
         }
     }
     sections.iter().filter(|section| section.signs).try_for_each(super::signer::check)?;
@@ -205,7 +217,8 @@ mod tests {
     #[test]
     fn names_are_taken_in_any_case_and_values_without_remarks() {
         let text = "; keys\r\n[WRITE s3://b] # all\nexport S3.ACCESS-KEY-ID = 'a'\n\
-                    aws_secret_access_key = b#c # rotated\ns3.write.tags.Team = d";
+                    aws_secret_access_key = b#c # rotated\ns3.write.tags.Team = d\n\
+                    Vending.Static = true";
         let (sections, _) = parse(text).unwrap();
         let found: Vec<_> = sections[0].settings.iter().map(|(n, v)| (&**n, &**v)).collect();
         assert_eq!(found, [(KEY_ID, "a"), (SECRET, "b#c"), ("s3.write.tags.Team", "d")]);
@@ -226,8 +239,26 @@ mod tests {
     }
 
     #[test]
+    fn lasting_keys_are_vended_only_on_request() {
+        let keys = "s3.access-key-id = a\ns3.secret-access-key = b";
+        for (access, line, is_accepted) in [
+            ("read", "", false),
+            ("write", "", false),
+            ("write", "vending.static = false", false),
+            ("write", "vending.static = true", true),
+            ("write", "assume-role = r", true),
+            ("sign", "", true),
+        ] {
+            let parsed = parse(&format!("[{access} s3://b]\n{keys}\n{line}"));
+            assert_eq!(parsed.is_ok(), is_accepted, "{access} {line}");
+        }
+    }
+
+    #[test]
     fn half_a_key_is_refused_or_gets_a_warning() {
-        let with = |name: &str| parse(&format!("[read s3://b]\n{name} = x")).map(|(_, said)| said);
+        let with = |name: &str| {
+            parse(&format!("[read s3://b]\n{STATIC} = true\n{name} = x")).map(|(_, said)| said)
+        };
         let lacks = |half: &str, other: &str| {
             format!("the section of s3://b has {half} without {other}; add it")
         };

@@ -14,10 +14,13 @@ const FILE: &str = "
 # Readers of everything
 [read s3://bucket]
 s3.access-key-id = reader
+vending.static = true
 [write s3://bucket/lake]
 s3.access-key-id = 'writer'
+vending.static = true
 [write s3://bucket/lake/closed]
 s3.access-key-id=closed
+vending.static = true
 ";
 
 /// Returns the keys for a folder from a file with this text.
@@ -38,7 +41,7 @@ async fn a_frontend_without_keys_for_a_folder_says_what_to_add() {
     let none = EngineKeys::new(None).members(&folder, false, "", deadline).await.unwrap_err();
     assert!(errors::STORAGE_UNREACHABLE.is(&none) && none.message.contains("engine_keys_file"));
     assert!(keys(FILE, "s3://bucket2/lake/t", true).await.is_err());
-    let only_writers = "[write s3://bucket]\ns3.access-key-id = writer";
+    let only_writers = "[write s3://bucket]\ns3.access-key-id = writer\nvending.static=true";
     let refused = keys(only_writers, "s3://bucket/t", false).await.unwrap_err();
     assert!(refused.message.contains("that read s3://bucket/t"), "{refused}");
 }
@@ -52,7 +55,8 @@ async fn a_change_of_the_file_takes_effect_with_the_next_answer() {
     let table = ["s3://bucket/t".to_owned()];
     for key in ["first", "second"] {
         assert!(keys.members(&table, false, "", deadline).await.is_err(), "there is no file");
-        std::fs::write(&file, format!("[read s3://bucket]\ns3.access-key-id = {key}")).unwrap();
+        let text = format!("[read s3://bucket]\ns3.access-key-id = {key}\nvending.static=true");
+        std::fs::write(&file, text).unwrap();
         for _ in 0..2 {
             let found = keys.members(&table, false, "", deadline).await.unwrap();
             assert_eq!(found, format!(r#""s3.access-key-id":"{key}""#));
@@ -151,7 +155,7 @@ async fn a_confined_writer_gets_no_lasting_keys_that_write() {
 async fn a_default_of_the_module_comes_with_the_keys_unless_the_file_has_that_setting() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("engine.keys");
-    std::fs::write(&file, "[read s3://bucket]\ns3.b = file").unwrap();
+    std::fs::write(&file, "[read s3://bucket]\ns3.b = file\nvending.static=true").unwrap();
     let scope = KeyScope::new(&["s3://bucket/t".to_owned()], false, "");
     let defaults = ["s3.a", "s3.b"].map(|name| (name.to_owned(), "module".to_owned()));
     let wanted = Delegation::KeysWithDefaults(scope, defaults.into());
@@ -201,8 +205,9 @@ async fn a_store_with_a_section_issues_the_keys_and_engines_learn_its_address() 
 #[tokio::test]
 async fn the_endpoint_for_engines_is_their_own_or_that_of_a_section_and_never_the_default() {
     let own = "[store s3://aws]\nregion=r\n[store s3://public]\nregion=r";
-    let of_engines = "[read s3://aws]\ns3.a=b\n[read s3://aws2]\ns3.a=b\n\
-                      [read s3://public]\ns3.endpoint=https://localhost";
+    let of_engines = "[read s3://aws]\ns3.a=b\nvending.static=true\n\
+                      [read s3://aws2]\ns3.a=b\nvending.static=true\n\
+                      [read s3://public]\ns3.endpoint=https://localhost\nvending.static=true";
     for (folder, wanted) in [
         ("s3://aws/t", Some("https://s3.r.amazonaws.com")),
         ("s3://aws2/t", None),
@@ -229,7 +234,8 @@ async fn a_request_is_signed_only_for_the_store_of_its_folder() {
 
 #[tokio::test]
 async fn lasting_keys_and_signatures_need_no_usable_file_unless_it_has_sections() {
-    let of_engines = "[read s3://b]\ns3.a=b\n[sign s3://b]\ns3.endpoint=http://127.0.0.1:2\n\
+    let of_engines = "[read s3://b]\ns3.a=b\nvending.static=true\n\
+                      [sign s3://b]\ns3.endpoint=http://127.0.0.1:2\n\
                       s3.access-key-id=id\ns3.secret-access-key=secret";
     for (own, works) in [("broken", true), ("[a]\n[b]", true), ("[store s3://b]\nbroken", false)] {
         let mut request = S3Request::default();
@@ -248,7 +254,8 @@ async fn without_the_frontends_file_keys_keep_their_address_and_no_new_ones_are_
     for own in [format!("[store s3://b]\n{default}"), default] {
         let own_file = tempfile::NamedTempFile::new().unwrap();
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, "[read s3://b]\ns3.a=b\n[write s3://b]\nassume-role=r").unwrap();
+        let text = "[read s3://b]\ns3.a=b\nvending.static=true\n[write s3://b]\nassume-role=r";
+        std::fs::write(&file, text).unwrap();
         let keys = EngineKeys::with_stores(Some(file.path().to_owned()), stores(&own_file, own));
         let deadline = Instant::now() + Duration::from_secs(10);
         let table = ["s3://b/t".to_owned()];
@@ -267,7 +274,7 @@ async fn without_the_frontends_file_keys_keep_their_address_and_no_new_ones_are_
 async fn the_keys_of_a_directory_bucket_come_with_the_endpoint_of_its_zone() {
     let bucket = "s3://a--b--usw2-az1--x-s3";
     let own = format!("[store {bucket}]\nregion=us-west-2\nAWS_S3_EXPRESS=true");
-    let of_engines = format!("[read {bucket}]\ns3.a=b");
+    let of_engines = format!("[read {bucket}]\ns3.a=b\nvending.static=true");
     let found = delegated(&own, &of_engines, reading(&format!("{bucket}/t"))).await.unwrap();
     assert_eq!(found["s3.endpoint"], "https://s3express-usw2-az1.us-west-2.amazonaws.com");
 }
@@ -276,8 +283,10 @@ async fn the_keys_of_a_directory_bucket_come_with_the_endpoint_of_its_zone() {
 fn keys_that_leave_without_the_endpoint_of_a_compatible_store_get_a_warning() {
     let own_file = tempfile::NamedTempFile::new().unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();
-    let of_engines = "[read s3://open]\ns3.a=b\n[read s3://own]\ns3.a=b\n[read gs://g]\ngcs.a=b\n\
-                      [read s3://named]\ns3.endpoint=http://127.0.0.1:2";
+    let of_engines = "[read s3://open]\ns3.a=b\nvending.static=true\n\
+                      [read s3://own]\ns3.a=b\nvending.static=true\n\
+                      [read gs://g]\ngcs.a=b\nvending.static=true\n\
+                      [read s3://named]\ns3.endpoint=http://127.0.0.1:2\nvending.static=true";
     std::fs::write(&file, of_engines).unwrap();
     let stores = stores(&own_file, "[store s3://own]\nregion=r");
     let warnings = EngineKeys::with_stores(Some(file.path().to_owned()), stores).doubts();
@@ -297,7 +306,7 @@ async fn a_slip_in_one_section_stops_only_the_keys_for_the_places_that_it_may_co
             r#""s3.access-key-id":"writer""#
         );
         let refused = keys(&text, "s3://bucket/lake/new/t", true).await.unwrap_err();
-        assert!(refused.message.contains("line 1") || refused.message.contains("line 9"));
+        assert!(["line 12", "line 13", "line 14"].iter().any(|it| refused.message.contains(it)));
     }
 }
 
