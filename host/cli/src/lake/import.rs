@@ -13,15 +13,16 @@ mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
 use old::{Content, Old};
 use quorate::documents::DOCUMENT_BYTES_MAX;
+use quorate::outside::is_loopback;
 use quorate_lake::import::{Decision, Offer, Target, decide};
 use quorate_lake::{Catalog as _, Place};
-use reqwest::StatusCode;
+use reqwest::{StatusCode, Url};
 
 use super::catalog::{Catalog, Purpose, Source};
 use super::rest::{Kind, Loaded, Namespace, Object, Refused, Registration, Rest, is};
@@ -91,6 +92,16 @@ struct Plan {
     decisions: BTreeMap<Object, Decision>,
 }
 
+/// Checks that a secret for the old catalog would not cross the network in clear text.
+fn check_encrypted(from: &str) -> anyhow::Result<()> {
+    ensure!(
+        !Url::parse(from).is_ok_and(|url| url.scheme() == "http" && !is_loopback(&url)),
+        "without TLS, the token or credential for the old catalog could be read on the way: begin \
+         --from with https://, or reach that catalog at localhost, such as through an SSH tunnel"
+    );
+    Ok(())
+}
+
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let Arguments {
         source,
@@ -104,6 +115,10 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         scope,
         yes,
     } = arguments;
+    if token.is_some() || credential.is_some() {
+        check_encrypted(&from).map_err(Exit::usage)?;
+    }
+
     let mut catalogs = vec![source.connect(Purpose::Change).await?];
     for name in &also {
         catalogs.push(catalogs[0].other(name).await?);
@@ -371,4 +386,23 @@ fn check_unchanged(before: &Content, after: &Content) -> Result<(), Exit> {
         changed.len()
     )
     .into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check_encrypted;
+
+    #[test]
+    fn a_secret_goes_to_another_machine_only_over_tls() {
+        for (from, is_accepted) in [
+            ("http://old-catalog:8181", false),
+            ("http://localhost@old-catalog", false),
+            ("https://old-catalog:8181", true),
+            ("http://localhost:8181", true),
+            ("http://[::1]:8181", true),
+            ("tables.csv", true),
+        ] {
+            assert_eq!(check_encrypted(from).is_ok(), is_accepted, "{from}");
+        }
+    }
 }

@@ -116,11 +116,8 @@ impl Rest {
     /// Connects to a catalog. `warehouse` is the name that the catalog gives to one of its
     /// warehouses; it may be empty if there is only one.
     pub async fn connect(url: &str, warehouse: &str, access: &Access) -> anyhow::Result<Self> {
-        let mut options = Options::new(TIMEOUT, CA_FLAGS);
+        let mut options = options(access);
         options.follows_redirects = true;
-        if let Some(tls) = &access.tls {
-            options.trust = Trust::Settings(Box::new(tls.clone()));
-        }
         let url = format!("{}/v1", url.trim_end_matches('/').trim_end_matches("/v1"));
         let mut rest = Self {
             client: Client::new(options)?,
@@ -151,9 +148,11 @@ impl Rest {
         let body = format!(
             "grant_type=client_credentials&client_id={id}&client_secret={secret}&scope={scope}"
         );
-        let request = self.client.request(Method::POST, &self.tokens).body(body);
+        // A redirection would take the secret in the body to any address, also without TLS.
+        let client = Client::new(options(&self.access))?;
+        let request = client.request(Method::POST, &self.tokens).body(body);
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let answer = read(self.client.fetch(request, ANSWER_BYTES_MAX).await?)
+        let answer = read(client.fetch(request, ANSWER_BYTES_MAX).await?)
             .and_then(|answer| parse(&answer));
         let answer = answer.context("the catalog issues no token")?;
         let token = answer["access_token"].as_str().context("the catalog has sent no token")?;
@@ -403,4 +402,41 @@ fn within(namespace: &Namespace) -> String {
 
 fn encode(text: &str) -> String {
     utf8_percent_encode(text, ENCODED).to_string()
+}
+
+/// Returns the settings of a client that follows no redirection.
+fn options(access: &Access) -> Options {
+    let mut options = Options::new(TIMEOUT, CA_FLAGS);
+    if let Some(tls) = &access.tls {
+        options.trust = Trust::Settings(Box::new(tls.clone()));
+    }
+    options
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::io::{Read, Write};
+    use std::net::TcpListener;
+
+    use super::{Access, Rest, StatusCode, is};
+
+    #[tokio::test]
+    async fn a_credential_follows_no_redirection() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            drop(listener);
+            let answer = "HTTP/1.1 307 Moved\r\nLocation: /other\r\nContent-Length: 0\r\n\
+                          Connection: close\r\n\r\n";
+            stream.read_exact(&mut [0]).unwrap();
+            stream.write_all(answer.as_bytes()).unwrap();
+            let _ = stream.read_to_end(&mut Vec::new());
+        });
+
+        let access = Access { credential: Some("id:secret".to_owned()), ..Access::default() };
+        let error = Rest::connect(&url, "", &access).await.err().unwrap();
+        assert!(is(&error, StatusCode::TEMPORARY_REDIRECT), "{error:#}");
+    }
 }
