@@ -208,7 +208,7 @@ impl Engine {
         let is_here = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
         let has_secret = self.password.is_some() || self.token.is_some();
         ensure!(
-            self.kind != Kind::Trino || self.has_tls() || is_here || !has_secret,
+            self.has_tls() || is_here || !has_secret,
             "the password or token could be read on the way; use {secure}://"
         );
         ensure!(self.has_tls() || self.ca_file.is_none(), "ca_file needs {secure}://");
@@ -309,6 +309,7 @@ mod tests {
             ("[*]\ntype = trino\nhidden = x", "line 3 has an unknown name"),
             ("[*]\ntype = trino\nurl = http://a:hidden@b", "url must be"),
             ("[*]\ntype = trino\nurl = http://far\ntoken = hidden", "use https://"),
+            ("[*]\ntype = starrocks\nurl = mysql://far\npassword = hidden", "use mysqls://"),
             ("[*]\ntype = starrocks\nurl = http://hidden", "mysql://"),
             ("[*]\ntype = command\ncommand = hidden", "absolute path"),
             ("[*]\ntype = command\nargument = hidden {table}", "whole argument"),
