@@ -158,6 +158,26 @@ fn a_frontend_joins_once_by_the_secret_and_only_at_a_helper_that_knows_it() {
 }
 
 #[test]
+fn a_frontend_with_the_join_secret_of_a_cluster_founds_no_second_one() {
+    let dir = crate::folder();
+    let mut frontend = closed(dir.path(), None);
+    start(&mut frontend);
+    frontend.stop();
+    let copy = dir.path().join("join.secret");
+    let secret = fs::read_to_string(&copy).expect("the founder has written it");
+
+    fs::remove_dir_all(frontend.meta_dir()).expect("the frontend has data");
+    frontend.start();
+    frontend.expect_end(2, &["join.secret", "--helper", "delete this file"]);
+    assert!(!frontend.meta_dir().exists());
+
+    fs::remove_file(&copy).expect("the refusal keeps the file");
+    let mut founder = closed(dir.path(), None);
+    start(&mut founder);
+    assert_ne!(fs::read_to_string(&copy).expect("the founder has written it"), secret);
+}
+
+#[test]
 fn frontends_join_by_tokens_also_after_the_loss_of_the_founder() {
     let dir = crate::folder();
     let mut first = closed(&dir.path().join("fe1"), None);

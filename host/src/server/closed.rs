@@ -160,8 +160,27 @@ impl Closing<'_> {
         if self.options.config.is_insecure() {
             return Ok(());
         }
+        self.check_first()?;
         self.generate(true, tell)?;
         self.finish()
+    }
+
+    /// Refuses a founding if the join secret beside the configuration shows that a cluster exists.
+    fn check_first(&self) -> Result<(), ConfigError> {
+        let config = &self.options.config;
+        let Some(file) = self.copied_file().filter(|file| file.exists()) else { return Ok(()) };
+        // A founding that was interrupted has stored its own secret before it wrote the copy.
+        if config.members.is_set() || config.tls.secrets_dir.join(JOIN_SECRET).exists() {
+            return Ok(());
+        }
+
+        let message = format!(
+            "this file is of an existing cluster, but {} has no data, so nothing was founded. To \
+             join that cluster, start with --helper. If you expected data, check meta_dir and its \
+             mount. To found a new cluster, delete this file",
+            config.meta_dir.display()
+        );
+        Err(refusal(&file.display().to_string(), message))
     }
 
     /// Checks a frontend that has data. If it is alone, as after a restore, it gets what it lacks.
