@@ -84,14 +84,10 @@ impl AccountSource for AppliedAccounts {
     }
 }
 
-/// Returns whether a release before 0.2.1, which admitted users without a majority, has founded the
-/// cluster. The state does not keep its first level, but those releases had the catalog's schemas 1
-/// and 2. A frontend that knows no module yet cannot tell, and keeps the limit.
+/// Returns whether the cluster still has a level at which frontends admitted users without a
+/// majority. A frontend that knows no module yet cannot tell, and keeps the limit.
 fn predates_limit(view: &MachineView) -> bool {
-    let first = view.first_module().and_then(|digest| view.description(digest));
     view.active().is_some() && !view.level().has(Feature::LoginsNeedMajority)
-        || first
-            .is_some_and(|first| first.name == crate::contract::SHIPPED_MODULE && first.schema <= 2)
 }
 
 /// Warns once if `root` has no password. Waits for a leader before, because a frontend that has

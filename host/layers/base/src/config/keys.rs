@@ -123,7 +123,7 @@ pub const KEYS: &[Key] = &[
         Int,
         "login_without_majority_seconds",
         "",
-        "time for logins without a majority; 0: no limit; empty: 20, or 0 if founded without one",
+        "time for logins without a majority; 0: no limit; empty: 20, or 0 below version 3",
     ),
     start(Int, "edit_log_port", "9010", "port for traffic between frontends"),
     start(Int, "rpc_port", "9020", "port for gRPC clients"),
