@@ -87,7 +87,8 @@ fn seaweedfs_holds_a_warehouse_and_vends_keys_as_the_guide_sets_it_up() {
     let folder = dir.path().join("seaweedfs");
     let server = SeaweedFs::start(&Python::new(), &folder, &block("identities", &keys), &roles);
     let store = VendingStore {
-        storage_keys: block("storage.keys\n", &keys).replace("http://minio:9000", &server.url),
+        storage_keys: block("storage.keys\n", &keys)
+            .replace("https://minio:9000", &format!("{}\nAWS_ALLOW_HTTP=true", server.url)),
         engine_keys: block("sts.dialect", &keys).replace("http://seaweedfs:8333", &server.url),
         url: server.url.clone(),
     };

@@ -55,7 +55,7 @@ impl Team {
         for title in ["Create a catalog on S3 or MinIO", "Credential vending"] {
             // The other blocks are for Azure and Google Cloud.
             let of_s3 = section(STORAGE, title).into_iter().filter(|it| !it.text.contains("gs://"));
-            of_s3.for_each(|block| _ = follow(&machines, &with_keys(block)));
+            of_s3.for_each(|block| _ = follow(&machines, &without_tls(with_keys(block))));
         }
         announce(began, "creating the jobs and their tables");
         let created = follow(&machines, &block("docs/use/access.md", "CREATE TOKEN"));
@@ -228,6 +228,13 @@ fn filled(mut block: Block, secrets: &[&str]) -> Block {
 
 fn with_keys(block: Block) -> Block {
     if block.text.contains('…') { filled(block, &[KEY, SECRET]) } else { block }
+}
+
+/// Adapts a block to the team's MinIO, which has no certificate, as the guide's text says.
+fn without_tls(mut block: Block) -> Block {
+    let text = block.text.replace("AWS_ENDPOINT_URL=", "AWS_ALLOW_HTTP=true\nAWS_ENDPOINT_URL=");
+    block.text = text.replace("https://minio:", "http://minio:");
+    block
 }
 
 /// Returns the value of a column in the only row that some statements have printed.
