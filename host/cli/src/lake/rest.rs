@@ -152,8 +152,8 @@ impl Rest {
         let client = Client::new(options(&self.access))?;
         let request = client.request(Method::POST, &self.tokens).body(body);
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let answer = read(client.fetch(request, ANSWER_BYTES_MAX).await?)
-            .and_then(|answer| parse(&answer));
+        let answer =
+            read(client.fetch(request, ANSWER_BYTES_MAX).await?).and_then(|answer| parse(&answer));
         let answer = answer.context("the catalog issues no token")?;
         let token = answer["access_token"].as_str().context("the catalog has sent no token")?;
         *self.token.lock() = Some(token.to_owned());
