@@ -91,6 +91,7 @@ class ExpiringKeys(unittest.TestCase):
             variables = {
                 "WAREHOUSE": b.warehouse,
                 "DBT_ENV_SECRET_TOKEN": TOKEN,
+                "QUORATE_CA_FILE": "unused.crt",
                 "DO_NOT_TRACK": "1",
             }
             ended = subprocess.run(
