@@ -295,12 +295,12 @@ fn an_upgrade_brings_level_and_catalog_and_the_answers_stay() {
     release.catalog = format!("catalog@{}", release.active("Version"));
     assert_ne!(release.catalog, OWN_CATALOG);
     release.assert_answers(&["read", "data", "write"]);
-    readers_log_in_without_a_majority(&mut release.frontend);
+    readers_need_a_majority(&mut release.frontend);
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
 }
 
 /// Adds an observer, kills the only voter, and starts the observer again.
-fn readers_log_in_without_a_majority(voter: &mut Frontend) {
+fn readers_need_a_majority(voter: &mut Frontend) {
     let dir = crate::folder();
     let helper = format!("127.0.0.1:{}", FIRST.edit_log_port);
     let mut observer = Frontend::new(dir.path(), Some(helper), None);
@@ -309,13 +309,12 @@ fn readers_log_in_without_a_majority(voter: &mut Frontend) {
     observer.log_in("root", &password("root"));
     observer.start_and_wait();
     let reader = observer.mariadb().login("analyst", &password("analyst"));
-    let tables = "SHOW TABLES FROM sales";
-    let known = reader.ok(&format!("SET read_consistency = 'linearizable'; {tables}")).text;
+    reader.ok("SET read_consistency = 'linearizable'; SHOW TABLES FROM sales");
     observer.stop();
     voter.kill();
     observer.start();
-    let read = || reader.run(&format!("SET read_consistency = 'any'; {tables}")).ok();
-    assert_eq!(eventually("the reader logs in", read).text, known);
+    eventually("root logs in", || observer.mariadb().run("SELECT 1").ok());
+    reader.error("SELECT 1", "only users with the privilege OPERATE");
 }
 
 #[test]
