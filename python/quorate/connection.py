@@ -32,6 +32,7 @@ from quorate.warehouse import Warehouse
 
 CATALOG = "lake"
 QUICK_SECONDS = 2.0
+INTERNAL_CATALOG = "default_catalog"
 VERSION_QUERY = "SELECT current_version() AS Version"
 
 
@@ -268,12 +269,18 @@ def _check(frontend: Frontend, catalog: str, seconds: float) -> None:
     try:
         rows = frontend.run(catalog, VERSION_QUERY, ALL_ROWS, seconds=seconds)
     except QuorateError as error:
-        # Without the catalog, SET CATALOG goes to a module that refuses it.
-        is_refusal = error.code not in (None, ACCESS_DENIED, *MAY_HAVE_RUN)
-        if not is_refusal or catalog != CATALOG or frontend.modules().get("has_catalog", True):
+        if error.code in (None, ACCESS_DENIED, *MAY_HAVE_RUN) or catalog != CATALOG:
             raise
-        frontend.sets_catalog = False
-        return
+        active = frontend.modules()
+        # Without the catalog, SET CATALOG goes to a module that refuses it.
+        if not active.get("has_catalog", True):
+            frontend.sets_catalog = False
+            return
+
+        # The user of a service needs no lake. Each statement for the lake gets this error again.
+        if not active.get("modules"):
+            raise
+        rows = frontend.run(INTERNAL_CATALOG, VERSION_QUERY, ALL_ROWS, seconds=seconds)
 
     _releases.check_frontend(frontend.url, rows[0]["Version"])
     if reason := frontend.modules(min(seconds, GREETING_SECONDS_MAX)).get("catalog_too_old"):

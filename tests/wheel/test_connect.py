@@ -89,6 +89,15 @@ def test_a_service_beside_the_catalog_is_called_and_watched_over_tls(secure, tmp
             seats.call("reserve", show=kind, seat=7, guest="ada")
             assert watch.sync() == [7]
 
+    with secure.connect(password=PASSWORD) as root:
+        root.sql(f"CREATE USER usher IDENTIFIED BY {quoting.text(PASSWORD)}")
+        root.sql("GRANT USE MODULE ON MODULE seats TO USER usher")
+    with secure.connect(user="usher", password=PASSWORD) as without_lake:
+        assert without_lake.module("seats").call("taken", show="token") == [7]
+        with pytest.raises(QuorateError) as refusal:
+            without_lake.sql("SHOW DATABASES")
+        assert refusal.value.code == 5203
+
     stranger = quorate.Module(lake.uri, "seats", **secure.logins["token"])
     with pytest.raises(quorate.Unreachable, match="the cluster's CA"):
         stranger.with_options(timeout=3600).call("taken", show="aida")
