@@ -49,7 +49,7 @@ pub use source::ACCOUNTS_AGE_MAX;
 pub use source::AccountSource;
 pub use token::new_api_token;
 use token::{Claims, Credential, Sealed};
-pub(crate) use token::{resembles_jwt, without_token};
+pub(crate) use token::{begins_with_token, resembles_jwt, without_token};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 

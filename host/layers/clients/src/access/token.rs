@@ -88,14 +88,14 @@ pub(crate) fn resembles_jwt(text: &str) -> bool {
 /// Returns the name of a refused user for messages and logs. Other services take a token in the
 /// place of the name, so clients send it there, too.
 pub(crate) fn without_token(name: &str) -> &str {
-    let begins = |prefix: &str| name.trim_start().starts_with(prefix);
-    if name.len() >= TOKEN_CHARS_MIN
-        && [API_PREFIX, LOGIN_PREFIX, JWT_PREFIX].into_iter().any(begins)
-    {
-        "<a token; send it as the password>"
-    } else {
-        name
-    }
+    if begins_with_token(name) { "<a token; send it as the password>" } else { name }
+}
+
+/// Returns whether the first word of a text has the form of a token, with or without quotes.
+pub(crate) fn begins_with_token(text: &str) -> bool {
+    let text = text.trim_start().trim_start_matches(['\'', '"', '`']);
+    [API_PREFIX, LOGIN_PREFIX, JWT_PREFIX].into_iter().any(|prefix| text.starts_with(prefix))
+        && text.bytes().take_while(u8::is_ascii_graphic).nth(TOKEN_CHARS_MIN - 1).is_some()
 }
 
 /// Returns the hash by which the state knows an API token, or `None` if the text is none.

@@ -9,6 +9,8 @@ use quorate_sql::{
 };
 use quorate_wire::store_url::without_login;
 
+use crate::access::begins_with_token;
+
 /// The beginnings of the catalog's statements, whose unquoted words are keywords and names.
 const CATALOG_BEGINNINGS: &[&str] = &[
     "ALTER",
@@ -122,6 +124,8 @@ fn written(text: &str, all: &[Token<'_>], extent: Extent) -> String {
         match token.kind {
             TokenKind::String if extent != Extent::Whole => shown.push('?'),
             TokenKind::Number if extent == Extent::Names => shown.push('?'),
+            // People paste a token in the place of its id. It may reach beyond this word.
+            _ if begins_with_token(&text[token.start..]) => return shown + "..",
             TokenKind::String if token.text.contains("://") => {
                 shown.push_str(&quote_string(&without_login(&token.value())));
             }
@@ -159,6 +163,16 @@ mod tests {
         ] {
             assert_eq!(outline(text), shown);
         }
+    }
+
+    #[test]
+    fn a_token_in_the_place_of_a_name_is_left_out() {
+        let token = "qrt_PKRiSwTf6A-VU6F0123456789abcdefghijklmnopqr";
+        assert_eq!(outline(&format!("DROP TOKEN {token}")), "DROP TOKEN ..");
+        assert_eq!(outline(&format!("DROP USER '{token}'")), "DROP USER ..");
+
+        let with_short_name = "SELECT qrt_sales FROM a_table_with_the_sales_of_each_quarter";
+        assert_eq!(outline(with_short_name), with_short_name);
     }
 
     #[test]
