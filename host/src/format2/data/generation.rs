@@ -17,9 +17,10 @@ use crate::state_machine::{
 };
 use crate::storage::Identity;
 use crate::types::{
-    Action, ActivationRequest, Batch, BatchHeader, BreakingApproval, Caller, Cancel, Command,
-    Entry, EntryPayload, Frontend, FrontendKind, Generation, HostCommand, LeaderId, Level, LogId,
-    Membership, ModuleCommand, ModuleDigest, ModuleManifest, NodeId, Outcome, Peer, RequestId,
+    Action, ActivationRequest, Batch, BatchHeader, BreakToken, BreakingApproval, Caller, Cancel,
+    Command, Entry, EntryPayload, Frontend, FrontendKind, Generation, HostCommand, LeaderId, Level,
+    LogId, Membership, ModuleCommand, ModuleDigest, ModuleManifest, NodeId, Outcome, Peer,
+    RequestId,
 };
 
 /// Distance of the new term from the highest known one, as in a recovery.
@@ -121,8 +122,11 @@ impl Leader<'_> {
         };
         let new = name(to).unwrap_or_default();
         if expected.is_none_or(|active| is_catalog(&before, active)) {
-            let order = ActivationRequest::new(to, expected);
-            let order = ActivationRequest { approval: BreakingApproval::Waived, ..order };
+            // The new catalog checks privileges itself, which counts as wider access.
+            let token =
+                before.cluster().map(|(id, _)| BreakToken::new(id, expected.unwrap_or(to), to));
+            let approval = token.map_or(BreakingApproval::None, BreakingApproval::Token);
+            let order = ActivationRequest { approval, ..ActivationRequest::new(to, expected) };
             self.run(HostCommand::ModuleCommand(ModuleCommand::Activate(order)))?;
             report(Progress::Step("checking the catalog"));
             check(&self.machine.view())?;
