@@ -9,7 +9,8 @@ use crate::applications::seat;
 
 #[test]
 fn refusals_names_with_signs_and_idempotency_keys_outlast_the_release() {
-    let release = verify_and_upgrade("0.4.0/data.tar.xz", &["no table loses a property"]);
+    let effects = ["not checked: lake.shop.orders: its row checks refuse rows with an unknown"];
+    let release = verify_and_upgrade("0.4.0/data.tar.xz", &effects);
     assert_refusals_names_and_keys(&release);
     assert_lake_and_merge(release);
 }
