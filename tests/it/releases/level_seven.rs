@@ -4,13 +4,12 @@ use quorate_tests::application::{Answered, Application};
 use serde_json::json;
 
 use super::Release;
-use super::level_six::{assert_lake_and_merge, rows, verify_and_upgrade};
+use super::level_six::{ROW_CHECK_OF_ORDERS, assert_lake_and_merge, rows, verify_and_upgrade};
 use crate::applications::seat;
 
 #[test]
 fn refusals_names_with_signs_and_idempotency_keys_outlast_the_release() {
-    let effects = ["not checked: lake.shop.orders: its row checks refuse rows with an unknown"];
-    let release = verify_and_upgrade("0.4.0/data.tar.xz", &effects);
+    let release = verify_and_upgrade("0.4.0/data.tar.xz", &[ROW_CHECK_OF_ORDERS]);
     assert_refusals_names_and_keys(&release);
     assert_lake_and_merge(release);
 }

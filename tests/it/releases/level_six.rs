@@ -24,9 +24,13 @@ pub(super) fn rows(release: &Release, catalog: &str) -> Vec<String> {
     release.sql("root", &query)
 }
 
+/// The line of an upgrade's plan for the row check that the fixtures since 0.3.0 have.
+pub(super) const ROW_CHECK_OF_ORDERS: &str =
+    "not checked: lake.shop.orders: its row checks refuse rows with an unknown result";
+
 #[test]
 fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
-    let release = verify_and_upgrade("0.3.0/data.tar.xz", &["no table loses a property"]);
+    let release = verify_and_upgrade("0.3.0/data.tar.xz", &[ROW_CHECK_OF_ORDERS]);
     assert_eq!(release.sql("root", "SELECT Name FROM quorate.branches"), ["dev"]);
     assert_lake_and_merge(release);
 }
@@ -35,9 +39,8 @@ fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
 fn the_plan_of_an_upgrade_names_the_tables_whose_next_append_is_refused_or_changed() {
     let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
     release.frontend.start_and_wait();
-    let checked =
-        "not checked: lake.shop.orders: its row checks refuse rows with an unknown result";
-    release.quorate(&["upgrade", "--plan"]).expect(0, &[checked, "set rule.unknown-rows to warn"]);
+    let planned = [ROW_CHECK_OF_ORDERS, "set rule.unknown-rows to warn"];
+    release.quorate(&["upgrade", "--plan"]).expect(0, &planned);
     release
         .frontend
         .mariadb()
