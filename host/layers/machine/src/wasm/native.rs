@@ -9,7 +9,7 @@ use bytes::Bytes;
 use quorate_wire::{Api, Description, Failure, Finding, HttpAnswer, Reply, errors};
 
 use super::abi::{ClientSession, Request, Verdict};
-use super::call::{Effects, EntryContext, Event, JobChange};
+use super::call::{Effects, EntryContext, EvaluationNotes, Event, JobChange};
 use super::call_error::{Fault, ReadError};
 use super::evaluation::{Document, Evaluation};
 use super::overlay::Overlay;
@@ -114,12 +114,13 @@ pub struct NativeStore<'a> {
     fault: parking_lot::Mutex<Option<Fault>>,
     given: Given,
     asked: parking_lot::Mutex<Asked>,
+    has_read_state: parking_lot::Mutex<bool>,
 }
 
 impl<'a> NativeStore<'a> {
     fn new(overlay: &'a mut Overlay, prefix: &'a [u8]) -> Self {
-        let (effects, fault, given, asked) = Default::default();
-        Self { overlay, prefix, effects, fault, given, asked }
+        let (effects, fault, given, asked, has_read_state) = Default::default();
+        Self { overlay, prefix, effects, fault, given, asked, has_read_state }
     }
 
     fn full(&self, key: &[u8]) -> Bytes {
@@ -127,6 +128,7 @@ impl<'a> NativeStore<'a> {
     }
 
     fn noting<T: Default>(&self, result: Result<T, ViewError>) -> T {
+        *self.has_read_state.lock() = true;
         result.unwrap_or_else(|error| {
             self.fault.lock().get_or_insert(error.into());
             T::default()
@@ -196,6 +198,7 @@ impl<'a> NativeStore<'a> {
         change: &str,
         settings: &[(String, String)],
     ) -> Verdict {
+        *self.has_read_state.lock() = true;
         match context.judge(self.overlay, rule, change, settings, u64::MAX) {
             Ok((verdict, _)) => verdict,
             Err(fault) => Verdict::Failed(self.fault.lock().get_or_insert(fault).to_string()),
@@ -262,15 +265,16 @@ pub(super) fn evaluate(
     request: &Request,
     documents: &[Document],
     given: Given,
-) -> (Result<Evaluation, ReadError>, Asked) {
+) -> (Result<Evaluation, ReadError>, Asked, EvaluationNotes) {
     let ReadCall { view, prefix, context, .. } = call;
     let mut overlay = Overlay::new(view);
     let mut space = NativeStore::new(&mut overlay, &prefix);
     space.given = given;
     let evaluated = native.evaluate(&mut space, &context, session, request, documents);
     let asked = std::mem::take(space.asked.get_mut());
+    let notes = EvaluationNotes { room: None, is_stateless: !*space.has_read_state.get_mut() };
     match space.end() {
-        Ok(_) => (evaluated.map_err(ReadError::from), asked),
-        Err(fault) => (Err(fault.into()), Asked::default()),
+        Ok(_) => (evaluated.map_err(ReadError::from), asked, notes),
+        Err(fault) => (Err(fault.into()), Asked::default(), EvaluationNotes::default()),
     }
 }

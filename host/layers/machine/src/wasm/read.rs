@@ -103,9 +103,7 @@ impl Module {
     ) -> (Result<Evaluation, ReadError>, Asked, EvaluationNotes) {
         crate::logging::cost("evaluation");
         if let Code::Native(module) = &self.code {
-            let (result, asked) =
-                native::evaluate(module, call, session, request, documents, given);
-            return (result, asked, EvaluationNotes::default());
+            return native::evaluate(module, call, session, request, documents, given);
         }
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
