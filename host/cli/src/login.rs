@@ -87,7 +87,12 @@ impl LoginArguments {
     /// Returns the file of a frontend of this machine, if `credentials` have the password in it.
     pub fn source_file(&self, credentials: &Credentials) -> Option<PathBuf> {
         let Credentials::Password { user, password } = credentials else { return None };
-        let file = self.root_password_file.as_ref().filter(|_| user == ROOT)?;
+        // Another user may have the same password, but has not got it from that file.
+        if user != ROOT {
+            return None;
+        }
+
+        let file = self.root_password_file.as_ref()?;
         (first_line(file).ok()? == *password).then(|| file.clone())
     }
 

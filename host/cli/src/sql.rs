@@ -178,7 +178,10 @@ impl Session {
 
     async fn run(&mut self, statement: &Statement) -> anyhow::Result<()> {
         let chosen = script::chosen_module(&statement.text);
-        if let Some(module) = chosen.as_deref().filter(|_| self.transaction.is_open()) {
+        // Each request has a session of its own, so the next module would not see the transaction.
+        if let Some(module) = &chosen
+            && self.transaction.is_open()
+        {
             self.check_transaction(module).await?;
         }
 
