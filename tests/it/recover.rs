@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
+use quorate::faults::POISON;
 use quorate::storage::{RocksStateOptions, StateDirectories, StateStore};
 use quorate_tests::files::{copy, files, flip, remove};
-use quorate_tests::{Cluster, Ended, Frontend, eventually, run_program};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, modules, run_program};
 
 fn recover(meta_dir: &Path, more: &[&str], compare: &[&Path]) -> Ended {
     let text = |path: &Path| path.display().to_string();
@@ -180,4 +182,32 @@ fn an_uncommitted_end_can_be_cut_off() {
     cluster.frontends[0].start_and_wait();
     // The frontend had applied this write, so it was committed and must be kept.
     assert_eq!(cluster.frontends[0].mariadb().databases("kept").len(), 1);
+}
+
+#[test]
+fn a_recovery_that_meets_a_poisoned_entry_names_it_and_a_way_that_works() {
+    const STALL: &str = "stall:arsenic";
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, Some(modules::FAULTY));
+    frontend.set_environment(POISON, STALL);
+    frontend.start_and_wait();
+    frontend.mariadb().error("SET query_timeout = 1; PUT a arsenic", "ERROR");
+    let lsn: String = eventually("the frontend is blocked", || {
+        let log = frontend.log();
+        let (_, rest) = log.split_once("ABORT COMMAND AT LSN ")?;
+        Some(rest.chars().take_while(char::is_ascii_digit).collect())
+    });
+    let [file, restored] =
+        ["saved.qbk", "restored"].map(|name| dir.path().join(name).display().to_string());
+    let endpoint = frontend.rpc();
+    run_program(["backup", "save", &file, "--stale", "--endpoints", &endpoint]).expect(0, &[]);
+    frontend.stop();
+
+    let mut recovery = Command::new(binary());
+    recovery.args(["recover", "--yes", "--meta-dir"]).arg(frontend.meta_dir()).env(POISON, STALL);
+    Ended::of(&mut recovery).expect(2, &[&format!("the entry at LSN {lsn} fails"), "--stale"]);
+
+    let mut restore = Command::new(binary());
+    restore.args(["backup", "restore", &file, "--meta-dir", &restored, "--host", "127.0.0.1"]);
+    Ended::of(restore.env(POISON, STALL)).expect(0, &[]);
 }

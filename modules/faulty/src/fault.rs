@@ -91,10 +91,10 @@ pub(crate) fn hash() -> u64 {
 }
 
 /// Writes `values` values of the maximum length.
-pub(crate) fn fill(store: &mut dyn WriteStore, values: u32) {
+pub(crate) fn fill(store: &mut dyn WriteStore, values: u32, prefix: &str) {
     let value = vec![0; VALUE_BYTES_MAX];
     for number in 0..values {
-        store.put(format!("fill{number}").as_bytes(), &value);
+        store.put(format!("{prefix}{number}").as_bytes(), &value);
     }
 }
 

@@ -23,7 +23,7 @@
 //! | `OVERSIZE` | writes a value over the limit |
 //! | `FLOATS key`, `HASH key` | writes bits that depend on the processor, or on a hash seed |
 //! | `REPLY n` | answers n bytes |
-//! | `FILL n` | writes n values of 1 MiB |
+//! | `FILL n`, `FILL n prefix` | writes n values of 1 MiB, under `fill` or under the prefix |
 //! | `DEEP n` | makes n nested calls and returns |
 //! | `NEST n` | the same without frames in the module's memory, so only the host limits n |
 //!

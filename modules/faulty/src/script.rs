@@ -32,6 +32,7 @@ pub enum Step {
     TrapIn(u32),
     Job(String, u32),
     Nest(u32),
+    FillUnder(u32, String),
 }
 
 codec!(enum Step {
@@ -56,6 +57,7 @@ codec!(enum Step {
     18 = TrapIn(schema),
     19 = Job(key, seconds),
     20 = Nest(levels),
+    21 = FillUnder(values, prefix),
 });
 
 /// Parses a script.
@@ -91,6 +93,7 @@ fn step(text: &str) -> Result<Step, Failure> {
         ("HASH", Some(key), None) => Some(Step::Hash(key.into())),
         ("REPLY", Some(n), None) => n.parse().ok().map(Step::Reply),
         ("FILL", Some(n), None) => n.parse().ok().map(Step::Fill),
+        ("FILL", Some(n), Some(key)) => n.parse().ok().map(|n| Step::FillUnder(n, key.into())),
         ("DEEP", Some(n), None) => n.parse().ok().map(Step::Deep),
         ("NEST", Some(n), None) => n.parse().ok().map(Step::Nest),
         _ => None,
@@ -155,7 +158,8 @@ fn run_step(
             let value = Value::Bytes(vec![b'r'; *bytes as usize]);
             return Ok(bytes_row(Some(value)));
         }
-        Step::Fill(values) => fault::fill(store, *values),
+        Step::Fill(values) => fault::fill(store, *values, "fill"),
+        Step::FillUnder(values, prefix) => fault::fill(store, *values, prefix),
         Step::Deep(levels) => return Ok(Reply::affected(fault::recurse(u64::from(*levels)))),
         Step::Nest(levels) => return Ok(Reply::affected(u64::from(fault::nest(*levels)))),
     }

@@ -176,6 +176,20 @@ mod tests {
     }
 
     #[test]
+    fn crashes_at_different_commands_of_one_entry_count_together() {
+        let folder = tempfile::tempdir().unwrap();
+        let start = || CrashMarker::open(&folder.path().join("applying"), Lsn(9)).unwrap();
+        let later = Attempt { command: CommandPosition { lsn: Lsn(9), index: 5 }, aborts: 0 };
+
+        start().begin(attempt(9));
+        start().begin(later);
+        assert_eq!(start().fatal_attempt(), Some(later));
+
+        start().begin(Attempt { aborts: 1, ..later });
+        assert_eq!(start().fatal_attempt(), None, "an abort has changed the entry");
+    }
+
+    #[test]
     fn a_hang_counts_beyond_the_marked_entries_unless_the_command_returns() {
         let folder = tempfile::tempdir().unwrap();
         let start = || CrashMarker::open(&folder.path().join("applying"), Lsn(0)).unwrap();

@@ -25,6 +25,7 @@ mod levels;
 mod lifecycle;
 mod limits;
 mod membership;
+mod memory;
 mod migration;
 mod purge;
 mod ready;

@@ -79,3 +79,19 @@ fn a_module_with_a_second_index_counts_as_the_worst_one() {
     let exported = "(export $C \"c\" (core module $B)) (core instance (instantiate $C))";
     assert_eq!(instances(exported), [None]);
 }
+
+#[test]
+fn only_a_function_without_a_check_of_the_stack_has_no_frame() {
+    // push rbp; mov rbp, rsp
+    let x86 = |rest: &[u8]| x86_frame(&[&[0x55, 0x48, 0x89, 0xe5], rest].concat());
+    // pop rbp; ret
+    assert_eq!(x86(&[0x5d, 0xc3]), Some(0));
+    // mov r10, [rsi + 8]; add r10, 16; cmp r10, rsp
+    assert_eq!(x86(&[0x4c, 0x8b, 0x56, 8, 0x49, 0x83, 0xc2, 16, 0x4c, 0x3b, 0xd4]), None);
+
+    let arm = |word: u32| arm_frame(&word.to_le_bytes());
+    // ret
+    assert_eq!(arm(0xd65f_03c0), Some(0));
+    // add x16, x16, x17, with an unknown x17
+    assert_eq!(arm(0x8b31_6210), None);
+}

@@ -192,3 +192,21 @@ fn an_evaluation_is_stateless_only_until_it_reads() {
     };
     assert_eq!(["Cpa1", "ga", "Cpa1", "f"].map(is_stateless), [true, false, true, true]);
 }
+
+#[test]
+fn memory_is_charged_before_a_call_gets_it() {
+    type Meter = Box<dyn FnMut(usize) -> Result<(), Failure> + Send + Sync>;
+    fn refusal(bytes: usize) -> Failure {
+        Failure::new(1037, "HY001", bytes.to_string())
+    }
+    fn meter() -> Meter {
+        Box::new(|bytes| if bytes > 8 << 20 { Err(refusal(bytes)) } else { Ok(()) })
+    }
+    let runtime = runtime();
+    runtime.meter_reads(Arc::new(meter));
+    let module = runtime.load(&guest()).unwrap();
+
+    // The memory grows by a mebibyte at a time.
+    let ended = evaluate_on(&module, read_call(Arc::new(MapView::default())), "m");
+    assert_eq!(ended, Err(ReadError::Failure(refusal(9 << 20))));
+}

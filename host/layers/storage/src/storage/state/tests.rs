@@ -272,3 +272,28 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_commit_that_would_fill_a_write_buffer_goes_to_the_disk_after_all_earlier_ones() {
+    let dir = tempfile::tempdir().unwrap();
+    let state = RocksState::open(dir.path(), small()).unwrap();
+    state.commit(put(&[(1, b"old"), (2, b"removed"), (3, b"stays")])).unwrap();
+    let before = state.view();
+    assert_eq!(before.get(&key(1)).unwrap().unwrap(), "old");
+
+    let large = Bytes::from(vec![7; 1 << 20]);
+    let mut writes = put(&[(1, b"new")]);
+    writes.insert(key(2), None);
+    writes.extend((100..165).map(|number| (key(number), Some(large.clone()))));
+    state.commit(writes).unwrap();
+    assert_eq!(before.get(&key(1)).unwrap().unwrap(), "old");
+    assert_eq!(before.get(&key(100)).unwrap(), None);
+
+    // A second reader sees only the files.
+    let stored = RocksState::open_read_only(dir.path(), small()).unwrap();
+    for view in [state.view(), stored.view()] {
+        let values = [1, 2, 3].map(|number| view.get(&key(number)).unwrap());
+        assert_eq!(values, [Some("new".into()), None, Some("stays".into())]);
+        assert!(view.get(&key(164)).unwrap().is_some_and(|value| value == large));
+    }
+}

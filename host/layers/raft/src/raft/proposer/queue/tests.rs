@@ -161,3 +161,12 @@ async fn the_batcher_waits_for_expected_commands_but_not_beyond_their_time() {
     let _third = queue.push_forwarded(vec![command(1)], plain());
     assert_eq!(waiting.now_or_never(), Some(false));
 }
+
+#[test]
+fn commands_that_were_sent_before_keep_their_order_ahead_of_new_ones() {
+    let queue = Queue::default();
+    let repeated = ProposalClass { first_attempt: false, ..plain() };
+    let _waiting = [(3, plain()), (1, repeated), (4, plain()), (2, repeated)]
+        .map(|(size, class)| queue.push_forwarded(vec![command(size)], class));
+    assert_eq!(queue.pack(Origin::Anywhere(None)).unwrap().commands, [1, 2, 3, 4].map(command));
+}

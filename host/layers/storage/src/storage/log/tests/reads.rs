@@ -113,3 +113,24 @@ fn unapplied_entries_stay_until_the_hard_limit() {
     test.step();
     assert_eq!(test.log.state().tail.start(), 4);
 }
+
+/// openraft collects this stream, with all entries that a start has to apply.
+#[test]
+fn the_news_of_a_commit_takes_no_more_memory_for_a_long_log() {
+    use futures_util::TryStreamExt;
+    use openraft::RaftLogReader;
+
+    let test = Stepped::new();
+    test.add(entries(1, 0..5000));
+    let mut log = test.log.clone();
+    let mut announced = |range: Range<u64>| {
+        let stream = now(log.entries_stream(range));
+        now(stream.try_collect::<Vec<_>>()).unwrap()
+    };
+    assert_eq!(ids(&announced(3..6)), [3, 4, 5].map(|index| id(1, index)));
+
+    let [long, longer] = [announced(0..2000), announced(0..5000)];
+    assert_eq!(longer.last().map(|entry| entry.log_id), Some(id(1, 4999)));
+    assert_eq!(longer.len(), long.len());
+    assert_eq!(longer.iter().map(content).sum::<usize>(), 0);
+}
