@@ -18,7 +18,11 @@ use openraft::{OptionalSend, RaftLogReader};
 
 use super::{Log, READ_BYTES_MAX};
 use crate::faults::crash_point;
-use crate::types::{Entry, LeaderId, LogId, TypeConfig, Vote};
+use crate::types::{Entry, EntryPayload, LeaderId, LogId, TypeConfig, Vote};
+
+/// The number of entries that openraft gets of each commit. A leader has far fewer in flight, so
+/// no proposer waits for an earlier one.
+const ANNOUNCED_ENTRIES_MAX: u64 = 1024;
 
 impl Log {
     /// Calls [`read`](Self::read), on a blocking thread if it must access a disk.
@@ -95,6 +99,9 @@ impl RaftLogReader<TypeConfig> for Log {
         })
     }
 
+    /// Returns only the last entries of the range, and without their commands. openraft collects
+    /// this stream in memory, at a start with the whole unapplied log, and hands it to the state
+    /// machine. That takes just the ids, and reads the commands itself.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -102,7 +109,13 @@ impl RaftLogReader<TypeConfig> for Log {
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        portions(self.clone(), indexes(&range), |_| Ok(()))
+        let Range { start, end } = indexes(&range);
+        let last_entries = start.max(end.saturating_sub(ANNOUNCED_ENTRIES_MAX))..end;
+        let without_commands = |entry: Entry| match entry.payload {
+            EntryPayload::Normal(_) => Entry { log_id: entry.log_id, payload: EntryPayload::Blank },
+            _ => entry,
+        };
+        portions::<io::Error>(self.clone(), last_entries, |_| Ok(())).map_ok(without_commands)
     }
 
     async fn try_get_log_entries<RB>(&mut self, range: RB) -> Result<Vec<Entry>, io::Error>

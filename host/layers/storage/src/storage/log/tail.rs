@@ -23,10 +23,10 @@ pub struct LogOptions {
 }
 
 impl Default for LogOptions {
-    /// Returns limits of 8 MiB and 256 MiB. RocksDB's write buffers contain more of the newest
+    /// Returns limits of 8 MiB and 32 MiB. RocksDB's write buffers contain more of the newest
     /// entries.
     fn default() -> Self {
-        Self { memory_bytes: 8 << 20, unapplied_bytes: 256 << 20 }
+        Self { memory_bytes: 8 << 20, unapplied_bytes: 32 << 20 }
     }
 }
 
