@@ -4,6 +4,8 @@
 //! the process is killed, the database has the state as of the last flush. The log has all entries
 //! after it, so a WAL would only store the same changes once more.
 
+mod table_file;
+
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -115,6 +117,7 @@ impl RocksState {
     /// When the directory cannot be written, or RocksDB finds its files damaged or in use.
     pub fn open(path: &Path, options: RocksStateOptions) -> Result<Self, StateError> {
         std::fs::create_dir_all(path).map_err(|e| DiskError::from_io(path, &e))?;
+        table_file::remove_leftover(path);
         let opened = with_unbound(rocks_options(options)).and_then(|o| DB::open(&o, path));
         let db = opened.map_err(|e| DiskError::from_rocks(path, &e))?;
         Ok(Self::new(db, path))
@@ -194,21 +197,14 @@ impl RocksState {
         self.ensure_unrefused()?;
         let size = size_of_writes(writes, RECORD_BYTES);
         self.written_bytes.fetch_add(size as u64, Ordering::Relaxed);
-        let longest = writes.values().flatten().map(Bytes::len).max().unwrap_or_default();
-        let mut batch = WriteBatch::with_capacity_bytes(size);
-        let mut record = Vec::with_capacity(longest + RECORD_BYTES);
-        for (key, value) in writes {
-            cost("row");
-            match value {
-                Some(value) => {
-                    seal_to(&mut record, key, value);
-                    batch.put(key, &record);
-                }
-                None => batch.delete(key),
-            }
-        }
         crash_point("state-before-commit");
-        let result = self.db().write_without_wal(batch).map_err(|e| self.failed(&e));
+        let result = if size > STATE_BUFFER_BYTES {
+            let options = rocks_options(RocksStateOptions::default());
+            table_file::commit(self.db(), &self.path, &options, writes)
+        } else {
+            self.db().write_without_wal(batch_of(writes, size))
+        };
+        let result = result.map_err(|e| self.failed(&e));
         crash_point("state-after-commit");
         drop(committing);
         *self.view.lock() = None;
@@ -246,6 +242,24 @@ impl RocksState {
     pub(in crate::storage) fn damaged(&self, reason: &str) -> StateError {
         note(&self.failure, DiskError::new(StorageErrorKind::Damage, &self.path, reason))
     }
+}
+
+/// Returns a batch with sealed records. `size` is an estimate of its bytes.
+fn batch_of(writes: &Writes, size: usize) -> WriteBatch {
+    let longest = writes.values().flatten().map(Bytes::len).max().unwrap_or_default();
+    let mut batch = WriteBatch::with_capacity_bytes(size);
+    let mut record = Vec::with_capacity(longest + RECORD_BYTES);
+    for (key, value) in writes {
+        cost("row");
+        match value {
+            Some(value) => {
+                seal_to(&mut record, key, value);
+                batch.put(key, &record);
+            }
+            None => batch.delete(key),
+        }
+    }
+    batch
 }
 
 pub(super) fn note(failure: &Failures, error: DiskError) -> StateError {
