@@ -11,8 +11,6 @@ use crate::state_machine::CrashMarker;
 use crate::storage::{DataDirectory, Log};
 use crate::types::Lsn;
 
-/// The name of the crash marker in the data directory.
-const MARKER_FILE: &str = "applying";
 /// Pause between two looks at the running command.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 /// Time after which a command counts as hanging. Its fuel lasts for about ten seconds at most.
@@ -20,7 +18,7 @@ const HANG_TIME: Duration = Duration::from_secs(60);
 
 /// Opens the crash marker. A frontend without one works too, but repeats a crash for ever.
 pub(super) fn open_crash_marker(directory: &DataDirectory, log: &Log) -> Option<Arc<CrashMarker>> {
-    let path = directory.path().join(MARKER_FILE);
+    let path = directory.path().join(CrashMarker::FILE_NAME);
     let last_logged = Lsn(log.positions().last.map_or(0, |last| last.index));
     let opened = CrashMarker::open(&path, last_logged);
     if let Err(error) = &opened {

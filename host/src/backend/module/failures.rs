@@ -34,7 +34,7 @@ fn code_of(rejection: Rejection) -> ErrorCode {
     match rejection {
         Rejection::Aborted | Rejection::Malformed => errors::INVALID_ARGUMENT,
         Rejection::OutOfFuel | Rejection::Limit => errors::TOO_LARGE,
-        Rejection::ModuleChanged | Rejection::NoModule => errors::BUSY,
+        Rejection::ModuleChanged | Rejection::NoModule | Rejection::EntryFull => errors::BUSY,
         Rejection::Stale => errors::OUTCOME_UNKNOWN,
     }
 }

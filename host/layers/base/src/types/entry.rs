@@ -17,10 +17,9 @@ use super::time::wall_clock_us;
 /// older release refuses a group above the limits of that release (`raft/forward.rs`). So a release
 /// with higher limits must not send larger groups until all frontends run it.
 ///
-/// The commands of an entry also share the limits for written and returned bytes in
-/// `wasm/entry.rs`, and those for recorded previous values in `state_machine/changes/capture.rs`.
-/// The more commands an entry has, the less is left for each. A command that writes or returns too
-/// much is rejected, and previous values above the limits are not recorded.
+/// The commands of an entry also share its memory (`state_machine/apply/room.rs`), and the limits
+/// for recorded previous values (`state_machine/changes/capture.rs`). A command that finds its
+/// entry full is proposed again, and previous values above the limits are not recorded.
 pub const ENTRY_COMMANDS_MAX: usize = 1024;
 
 /// The maximum size of the commands in one log entry, in bytes. The proposer starts another entry

@@ -124,6 +124,8 @@ pub enum Feature {
     CautiousSwaps,
     /// During a pause, a job or a scheduled activation waits if only the leap has made it due.
     JobsWaitAfterLeap,
+    /// A command that finds its entry full is left for a later one, and its rows have a limit.
+    BoundedEntries,
 }
 
 impl Feature {
@@ -155,6 +157,7 @@ impl Feature {
             | Self::GroupsOfProviders
             | Self::NarrowPrivileges
             | Self::KeyHorizons
+            | Self::BoundedEntries
             | Self::CautiousSwaps
             | Self::JobsWaitAfterLeap => Level::TENTH,
         }

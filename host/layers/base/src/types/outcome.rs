@@ -42,10 +42,13 @@ pub enum Rejection {
     Stale,
     /// The bytes of the command cannot be decoded.
     Malformed,
+    /// Earlier commands have filled the entry, so the command has not begun. This outcome is not
+    /// stored: the proposer sends the command again, with the same request id.
+    EntryFull,
 }
 codec!(enum Rejection {
     0 = Aborted, 1 = OutOfFuel, 2 = Limit, 3 = ModuleChanged, 4 = NoModule, 5 = Stale,
-    6 = Malformed,
+    6 = Malformed, 7 = EntryFull,
 });
 
 impl Rejection {
@@ -63,6 +66,7 @@ impl Rejection {
             Self::NoModule => "no-module",
             Self::Stale => "stale",
             Self::Malformed => "malformed",
+            Self::EntryFull => "entry-full",
         }
     }
 
@@ -78,6 +82,7 @@ impl Rejection {
             Self::NoModule => "no module is active; install and activate one",
             Self::Stale => "the request is older than its client's acknowledged requests",
             Self::Malformed => "the command could not be read; nothing was changed",
+            Self::EntryFull => "the log entry was full; nothing was changed. Run the command again",
         };
         Failure::of(errors::OTHER, message)
     }
@@ -109,6 +114,7 @@ mod tests {
             (Outcome::Refused(Failure::new(300, "s", "m")), b"\x01\xac\x02\x01s\x01m"),
             (Outcome::Rejected(Rejection::Aborted), b"\x02\x00"),
             (Outcome::Rejected(Rejection::Malformed), b"\x02\x06"),
+            (Outcome::Rejected(Rejection::EntryFull), b"\x02\x07"),
         ] {
             assert_eq!(outcome.pack(), bytes);
             assert_eq!(Outcome::unpack(bytes), Ok(outcome));

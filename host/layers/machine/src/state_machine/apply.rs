@@ -29,6 +29,7 @@ mod modules;
 mod observer;
 mod permission;
 mod purge;
+mod room;
 mod settings;
 mod shadow;
 mod succession;
@@ -107,8 +108,8 @@ struct Run<'a> {
     position: Position,
     /// The time of the state before the entry that is being applied.
     time_before_us: u64,
-    /// Bytes of the outcomes and events in the run.
-    answered_bytes: u64,
+    /// The memory that the writes, outcomes and events of the present entry hold, in bytes.
+    entry_bytes: u64,
     /// The LSN of the first digest barrier in the run, and the last barrier.
     digest_barriers: Option<(Lsn, DigestBarrier)>,
     /// The caller's observer, the crash points and the recorder of changes.
@@ -195,6 +196,30 @@ impl Applier {
         self.runs(entries, &|_| Ok(()), observer)
     }
 
+    /// Applies entries as [`apply`](Self::apply) does, and keeps no replies, which for a part of a
+    /// log can be larger than the memory.
+    ///
+    /// # Errors
+    /// See [`apply`](Self::apply). The fault names its entry, and all before that are applied.
+    pub fn replay(
+        &mut self,
+        mut entries: &[Entry],
+        durable: &dyn Fn(&LogId) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        let mut has_failed = false;
+        while let Some(first) = entries.first() {
+            // After a fault, runs of one entry show which entry has it.
+            let run = if has_failed { &entries[..1] } else { entries };
+            match self.apply_run(run, durable) {
+                Ok(replies) => entries = &entries[replies.len()..],
+                Err(fault) if self.is_broken => return Err(fault),
+                Err(_) if run.len() > 1 => has_failed = true,
+                Err(fault) => return Err(fault.at_entry(Lsn(first.log_id.index))),
+            }
+        }
+        Ok(())
+    }
+
     fn runs(
         &mut self,
         entries: &[Entry],
@@ -235,7 +260,7 @@ impl Applier {
             requests,
             position: published.position,
             time_before_us: 0,
-            answered_bytes: 0,
+            entry_bytes: 0,
             digest_barriers: None,
             tracer: observer.tracer(),
             guests: &mut self.guests,
@@ -246,17 +271,22 @@ impl Applier {
             observers: [observer, &mut crash_points, &mut recorder],
         };
         let mut replies = Vec::with_capacity(entries.len());
+        let mut held_bytes = 0;
         for entry in entries {
             let reply = run.entry(entry);
             if reply.is_err() {
                 run.gate.note_fault(self.machine.shared.modules.is_compiling());
             }
             replies.push(reply?);
-            if run.overlay.written_bytes() + run.answered_bytes > RUN_BYTES_MAX {
+            held_bytes += run.entry_bytes;
+
+            // Only the overlay knows of the change feed.
+            let is_full = held_bytes.max(run.overlay.written_bytes()) > RUN_BYTES_MAX;
+            if is_full || run.gate.is_suspected(Lsn(entry.log_id.index)) {
                 break;
             }
         }
-        let Run { mut overlay, registry, requests, position, digest_barriers, gate, .. } = run;
+        let Run { mut overlay, registry, requests, position, digest_barriers, mut gate, .. } = run;
         if position != published.position
             && let Some(last) = &position.log_id
         {
@@ -265,7 +295,7 @@ impl Applier {
             let newest = entries[..replies.len()].last().map(|entry| &entry.log_id);
             assert_eq!(newest, Some(last), "not the last entry");
             durable(last)?;
-            let _committing = self.machine.shared.gate.begin_commit(gate)?;
+            let _committing = self.machine.shared.gate.begin_commit(&gate)?;
             let (slot, digest) = position.ring_row();
             assert_eq!(overlay.get(&slot), Ok(Some(digest)), "the digest ring is behind");
             overlay.put(keys::POSITION, position.pack().into());
@@ -275,6 +305,7 @@ impl Applier {
             crash_points.before_commit();
             if let Err(error) = self.state.commit(writes) {
                 self.is_broken = true;
+                gate.keep_mark();
                 return Err(Fault(error.to_string()));
             }
             crash_points.after_commit();

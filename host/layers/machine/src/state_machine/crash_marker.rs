@@ -1,14 +1,16 @@
 //! A file by which a start learns that a command has ended the process.
 //!
 //! A write before each command would slow down all of them. So only the entries that a start finds
-//! in the log, and a few more, are applied with the marker. The first crash at a command leaves no
-//! trace. The next two starts meet the command again, and leave its position in the file. The start
-//! after them waits before that entry.
+//! in the log, and a few more, are applied with the marker. The first crash at an entry leaves no
+//! trace. The next two starts meet the entry again, and leave the position of a command in the
+//! file, also during the commit. The start after them waits before that entry. The commands may
+//! differ, because memory does not run out at the same one each time.
 //!
 //! The file is not synced: it must outlast the process, and not the machine.
 
 use std::fs::File;
 use std::io::{self, Read};
+use std::ops::RangeInclusive;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
@@ -18,11 +20,13 @@ use quorate_wire::{Codec, Reader, codec};
 use crate::types::Lsn;
 use crate::types::abort::CommandPosition;
 
-/// The number of marked crashes at one command after which a start waits.
+/// The number of marked crashes at one entry after which a start waits.
 const CRASHES_MAX: u32 = 2;
 /// The number of entries after the end of the log that are still applied with the marker. A crash
 /// can take the newest entries with it.
 const FURTHER_ENTRIES: u64 = 1024;
+/// The number of entries that can share a commit with a marked one.
+const RUN_ENTRIES_MAX: u64 = 1024;
 /// The size of the file. It never changes, so a full disk cannot refuse a write.
 const FILE_BYTES: usize = 64;
 
@@ -61,6 +65,9 @@ pub struct CrashMarker {
 }
 
 impl CrashMarker {
+    /// The name of the file in a data directory.
+    pub const FILE_NAME: &str = "applying";
+
     /// Opens or creates the file, and counts the crash that it shows. `last_logged` is the end of
     /// the log.
     ///
@@ -75,7 +82,9 @@ impl CrashMarker {
         // A new or damaged file shows no crash.
         let mut marks = Marks::decode(&mut Reader::new(&content)).unwrap_or_default();
         if let Some(interrupted) = marks.running.take() {
-            let earlier = if marks.suspect == Some(interrupted) { marks.crashes } else { 0 };
+            let Attempt { command, aborts } = interrupted;
+            let is_same = |suspect: Attempt| suspect.is_repeated_by(command.lsn, aborts);
+            let earlier = if marks.suspect.is_some_and(is_same) { marks.crashes } else { 0 };
             (marks.suspect, marks.crashes) = (Some(interrupted), earlier.saturating_add(1));
         }
         write(&file, &marks)?;
@@ -88,6 +97,13 @@ impl CrashMarker {
     pub(super) fn fatal_attempt(&self) -> Option<Attempt> {
         let marks = self.marks.lock();
         if marks.crashes >= CRASHES_MAX { marks.suspect } else { None }
+    }
+
+    /// Returns the entries of which one may have ended the last process: the marked one, and those
+    /// that were to be committed with it.
+    pub(super) fn suspects(&self) -> Option<RangeInclusive<Lsn>> {
+        let marked = self.marks.lock().suspect?.command.lsn;
+        Some(Lsn(marked.0.saturating_sub(RUN_ENTRIES_MAX))..=marked)
     }
 
     /// Notes that a command begins.

@@ -6,6 +6,7 @@
 //! abort may be decided. None of this can change an outcome: it only stops applying.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, MutexGuard};
@@ -59,15 +60,27 @@ pub(super) struct Gate {
 
 impl Gate {
     pub fn begin_run(self: &Arc<Self>) -> RunGate {
-        RunGate { gate: Arc::clone(self), first_entry: None, aborts: 0, last_begun: None }
+        RunGate {
+            gate: Arc::clone(self),
+            first_entry: None,
+            aborts: 0,
+            last_begun: None,
+            largest: None,
+            suspects: self.marker.get().and_then(|marker| marker.suspects()),
+        }
     }
 
     /// Returns the right to commit a run. Fails if a hold has come while it ran. Only a blocked
     /// frontend gives a hold, so it can only be for the first entry.
-    pub fn begin_commit(&self, run: RunGate) -> Result<MutexGuard<'_, ()>, Fault> {
+    pub fn begin_commit(&self, run: &RunGate) -> Result<MutexGuard<'_, ()>, Fault> {
         let committing = self.committing.lock();
         if let Some((lsn, aborts)) = run.first_entry {
             self.check_entry(lsn, aborts)?;
+        }
+
+        // If the commit ends the process, an abort of the largest command helps most.
+        if let Some((marker, (largest, _))) = self.marker.get().zip(run.largest) {
+            marker.begin(largest);
         }
         Ok(committing)
     }
@@ -100,7 +113,8 @@ impl Gate {
     }
 }
 
-/// The gate, as one run of entries passes it.
+/// The gate, as one run of entries passes it. Until it is dropped, an end of the process counts
+/// against a command of the run.
 pub(super) struct RunGate {
     gate: Arc<Gate>,
     /// The first entry with commands, and the number of its aborts.
@@ -108,6 +122,10 @@ pub(super) struct RunGate {
     /// The number of aborts of the present entry.
     aborts: u32,
     last_begun: Option<CommandPosition>,
+    /// The command that holds most memory in the last entry that has run any, and its bytes.
+    largest: Option<(Attempt, u64)>,
+    /// See [`CrashMarker::suspects`].
+    suspects: Option<RangeInclusive<Lsn>>,
 }
 
 impl RunGate {
@@ -127,8 +145,26 @@ impl RunGate {
         }
     }
 
-    pub fn end_command(&self) {
-        self.gate.standing.lock().running = None;
+    /// Ends the running command, if there is one. Its effects hold so many bytes.
+    pub fn end_command(&mut self, bytes: u64) {
+        let Some(ended) = self.gate.standing.lock().running.take() else { return };
+        let is_largest = self.largest.is_none_or(|(largest, largest_bytes)| {
+            largest.command.lsn != ended.command.lsn || bytes > largest_bytes
+        });
+        if is_largest {
+            self.largest = Some((ended, bytes));
+        }
+    }
+
+    /// Returns whether an entry may have ended the last process. The run must end with it, so that
+    /// a crash in the commit counts against the right entry.
+    pub fn is_suspected(&self, lsn: Lsn) -> bool {
+        self.suspects.as_ref().is_some_and(|suspects| suspects.contains(&lsn))
+    }
+
+    /// Lets a failure that ends the frontend count as a crash.
+    pub fn keep_mark(&mut self) {
+        self.last_begun = None;
     }
 
     /// Notes that the run has failed. If a command was running, this frontend is blocked there,

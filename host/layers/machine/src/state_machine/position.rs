@@ -15,13 +15,16 @@ use super::rows;
 use super::words;
 use crate::types::{
     ClusterId, Feature, Level, LogId, Lsn, Outcome, RaftType, StateDigest, View, ViewError, Writes,
-    size_of_writes,
 };
 use crate::wasm::Event;
 
 /// The number of digests that are kept, for the newest entries. Frontends whose LSNs are further
 /// apart cannot compare digests. An offline check of the log can go back further.
 pub const DIGESTS_KEPT: u32 = 4096;
+
+/// The input of a digest is hashed in portions of this many bytes, so that it is no further copy of
+/// an entry's writes.
+const PORTION_BYTES: usize = 64 << 10;
 
 /// The position of a state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -80,6 +83,8 @@ pub enum Author {
 
 /// The bytes of one entry that its digest covers.
 pub struct DigestInput {
+    hasher: blake3::Hasher,
+    /// The bytes that the hasher has not seen yet.
     out: Writer,
     covers_words: bool,
 }
@@ -90,11 +95,13 @@ impl DigestInput {
     pub fn new(previous: StateDigest, lsn: Lsn, level: Level) -> Self {
         let mut out = Writer::with_capacity(1024);
         (previous, lsn).encode(&mut out);
-        Self { out, covers_words: !level.has(Feature::DigestsWithoutWords) }
+        let covers_words = !level.has(Feature::DigestsWithoutWords);
+        Self { hasher: blake3::Hasher::new(), out, covers_words }
     }
 
-    /// Adds the outcome and the events of a command.
-    pub fn command(&mut self, at: Lsn, outcome: &Outcome, author: Author, events: &[Event]) {
+    /// Adds the outcome and the events of a command, and returns their size in bytes.
+    pub fn command(&mut self, at: Lsn, outcome: &Outcome, author: Author, events: &[Event]) -> u64 {
+        let bytes_before = self.out.len();
         at.encode(&mut self.out);
         if self.covers_words || author == Author::Module {
             outcome.encode(&mut self.out);
@@ -102,32 +109,31 @@ impl DigestInput {
             words::outcome_without(outcome).encode(&mut self.out);
         }
         events.encode(&mut self.out);
+        let bytes = self.out.len() - bytes_before;
+        self.hash_full_portion();
+        bytes as u64
     }
 
-    /// Returns the number of bytes so far.
-    pub fn size(&self) -> usize {
-        self.out.len()
-    }
-
-    /// Adds the writes of the entry and returns its digest.
-    pub fn finish(self, writes: &Writes) -> StateDigest {
-        /// The maximum size of the lengths of a key and its value, and of the number of rows.
-        const LENGTHS_BYTES: usize = 16;
-        let Self { mut out, covers_words } = self;
-        out.reserve(size_of_writes(writes, LENGTHS_BYTES) + LENGTHS_BYTES);
-        let plain = |(key, row): (&Bytes, &Option<Bytes>)| {
-            Some((key.clone(), Some(words::row_without(key, row.as_ref()?)?)))
-        };
-        let changed: Vec<_> =
-            if covers_words { Vec::new() } else { writes.iter().filter_map(plain).collect() };
-        if changed.is_empty() {
-            writes.encode(&mut out);
-        } else {
-            let mut writes = writes.clone();
-            writes.extend(changed);
-            writes.encode(&mut out);
+    /// Adds the writes of the entry, encoded as a map, and returns its digest.
+    pub fn finish(mut self, writes: &Writes) -> StateDigest {
+        self.out.count(writes.len());
+        for (key, row) in writes {
+            let without_words = match row {
+                Some(row) if !self.covers_words => words::row_without(key, row),
+                _ => None,
+            };
+            let row = if without_words.is_some() { &without_words } else { row };
+            key.encode(&mut self.out);
+            row.encode(&mut self.out);
+            self.hash_full_portion();
         }
-        StateDigest(*blake3::hash(&out.finish()).as_bytes())
+        StateDigest(*self.hasher.update(&self.out.finish()).finalize().as_bytes())
+    }
+
+    fn hash_full_portion(&mut self) {
+        if self.out.len() >= PORTION_BYTES {
+            self.hasher.update(&std::mem::take(&mut self.out).finish());
+        }
     }
 }
 

@@ -178,6 +178,8 @@ pub(super) struct Call {
     pub prices: Prices,
     /// True if a traced line also costs the bytes that are cut off. It is set with the prices.
     pub pays_whole_lines: bool,
+    /// The number of rows that one call may write. It is set with the prices.
+    pub written_rows_max: usize,
     pub memory: MemoryLimit,
     /// The name and version of the module, for the local log.
     pub module: Arc<str>,
@@ -213,6 +215,7 @@ impl Call {
             metered,
             prices: Prices::FIRST,
             pays_whole_lines: false,
+            written_rows_max: usize::MAX,
             memory: MemoryLimit::new(limits.memory_bytes.min(bytes_max)),
             module,
             scratch: Vec::new(),

@@ -14,7 +14,7 @@ use quorate_wire::{Failure, errors};
 use wasmtime::{Trap, WasmBacktrace};
 
 use super::traps::{self, Cause};
-use crate::types::{Rejection, ViewError};
+use crate::types::{Lsn, Rejection, ViewError};
 
 /// The maximum number of functions shown of a backtrace, and the maximum bytes of each name.
 const FUNCTIONS_MAX: usize = 12;
@@ -37,6 +37,13 @@ pub(in crate::wasm) fn panic_in(traced: &str) -> Option<String> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Fault(pub String);
+
+impl Fault {
+    /// Names the entry that cannot be applied because of this fault.
+    pub fn at_entry(self, lsn: Lsn) -> Self {
+        Self(format!("the entry at LSN {lsn} fails: {self}"))
+    }
+}
 
 impl From<ViewError> for Fault {
     fn from(error: ViewError) -> Self {

@@ -110,6 +110,13 @@ impl EntryRun {
         self.fuel_left < self.limits.fuel
     }
 
+    /// Returns whether the next call gets its whole fuel even after `further_fuel` is spent, and
+    /// the calls so far have written and answered less than `bytes_max`.
+    pub(crate) fn has_room(&self, further_fuel: u64, bytes_max: u64) -> bool {
+        self.fuel_left.saturating_sub(further_fuel) >= self.limits.fuel
+            && self.written_bytes + (self.answered_bytes as u64) < bytes_max
+    }
+
     /// Returns whether the last call was rejected because earlier calls had filled the entry. The
     /// limits of one call are lower, so no call fills an entry alone.
     pub(crate) fn lacked_room(&self) -> bool {

@@ -57,6 +57,9 @@ const JOB_PAYLOAD_BYTES_MAX: usize = 64 << 10;
 /// The maximum bytes that one command or one step of a migration may write. The writes are held in
 /// memory.
 const WRITTEN_BYTES_MAX: u64 = 64 << 20;
+/// The same in rows, from level 10 on. A small row takes ten times its size in memory. Only a
+/// module with over four billion units of fuel can reach this limit.
+pub const WRITTEN_ROWS_MAX: usize = 1_000_000;
 
 /// The maximum number of lines that one call may trace, and the maximum bytes of each. The rest is
 /// dropped. These limits change no outcome.
@@ -415,7 +418,8 @@ fn bounds(cx: &Cx<'_>, low: &List, high: &List) -> Result<(Bytes, Bytes), Import
 }
 
 fn check_written(cx: &Cx<'_>) -> wasmtime::Result<()> {
-    if cx.data().space.written_bytes() > WRITTEN_BYTES_MAX {
+    let Call { space, written_rows_max, .. } = cx.data();
+    if space.written_bytes() > WRITTEN_BYTES_MAX || space.top().len() > *written_rows_max {
         return Err(ImportError::Limit("a command's writes").into());
     }
     Ok(())

@@ -16,6 +16,7 @@ use super::dialect::{Dialect, Imports};
 use super::engine::{MEMORY_BYTES_MAX, Stack};
 use super::exports::{self, Exports};
 use super::fuel::Fuel;
+use super::imports::WRITTEN_ROWS_MAX;
 use super::interfaces::MACHINE;
 use super::module::Host;
 use super::module_log::ModuleLog;
@@ -50,6 +51,7 @@ pub(super) struct Program {
     prices: Prices,
     /// True if a call pays its whole grant when its trap hides the work that it has done.
     pub charges_hidden_work: bool,
+    written_rows_max: usize,
     pub stack: Stack,
     pub log: ModuleLog,
     pub exports: Exports,
@@ -131,9 +133,12 @@ impl Program {
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
         let stack = host.target.stack.with(*findings);
-        let charges_hidden_work =
-            host.target.prices.is_some_and(|prices| prices.since.has(Feature::PaidTraps));
-        Ok(Self { pre, prices, charges_hidden_work, stack, log: host.log.clone(), exports })
+        let has = |feature| host.target.prices.is_some_and(|prices| prices.since.has(feature));
+        let charges_hidden_work = has(Feature::PaidTraps);
+        let written_rows_max =
+            if has(Feature::BoundedEntries) { WRITTEN_ROWS_MAX } else { usize::MAX };
+        let log = host.log.clone();
+        Ok(Self { pre, prices, charges_hidden_work, written_rows_max, stack, log, exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
@@ -142,6 +147,7 @@ impl Program {
         let call = Call {
             prices: self.prices,
             pays_whole_lines: self.stack.is_strict,
+            written_rows_max: self.written_rows_max,
             log: Some(self.log.clone()),
             ..call
         };

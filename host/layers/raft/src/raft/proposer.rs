@@ -160,9 +160,10 @@ impl Proposer {
         let mut unknown = false;
         let mut backoff = RETRY_PAUSE;
         let patient_until = deadline.min(Instant::now() + NO_SPACE_PATIENCE);
+        let mut was_logged = false;
         loop {
             leadership.mark_unchanged();
-            class.first_attempt = !unknown;
+            class.first_attempt = !unknown && !was_logged;
             let answer = self.submit(command.clone(), class, &ticket);
             let mut answer = pin!(timeout_at(deadline, answer));
             let answer = tokio::select! {
@@ -184,6 +185,12 @@ impl Proposer {
                     (_, Outcome::Rejected(Rejection::Stale)) => {
                         request = Request::open(&self.shared);
                         command = request.command(caller, &action);
+                    }
+                    // Each entry runs at least one command, and this one goes ahead of newer ones.
+                    // So it needs no pause, and only its deadline limits the repetitions.
+                    (_, Outcome::Rejected(Rejection::EntryFull)) => {
+                        was_logged = true;
+                        continue;
                     }
                     answer => return Ok(answer),
                 },
@@ -430,6 +437,26 @@ mod tests {
             assert_eq!(waiting.now_or_never(), expected);
             assert!(queue.pack(Origin::Here).is_none());
         }
+    }
+
+    #[tokio::test]
+    async fn a_command_that_finds_its_entry_full_is_sent_again_with_the_same_number() {
+        let queue = Arc::new(Queue::default());
+        let (_publish, leadership) = watch::channel(Leadership::default());
+        let (proposer, caller) = (Proposer::new(7, queue.clone(), leadership), Caller::HOST);
+        let mut proposed = pin!(proposer.propose(&caller, put(), later()));
+        let applied = Outcome::Applied(Bytes::new());
+
+        let mut sent = Vec::new();
+        for outcome in [Outcome::Rejected(Rejection::EntryFull), applied.clone()] {
+            assert_eq!(proposed.as_mut().now_or_never(), None);
+            let batch = queue.pack(Origin::Here).unwrap();
+            let number = Command::unpack(&batch.commands[0]).unwrap().request.sequence;
+            sent.push((number, batch.first_attempt));
+            batch.answer(&vec![(Lsn(9), outcome)].into());
+        }
+        assert_eq!(proposed.await, Ok((Lsn(9), applied)));
+        assert_eq!(sent, [(1, true), (1, false)]);
     }
 
     #[tokio::test]

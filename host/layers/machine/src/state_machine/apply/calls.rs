@@ -13,7 +13,7 @@ use crate::wasm::{Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_M
 /// state keeps the results as one reply. This limit changes outcomes, so it belongs to level 9.
 const RESULTS_BYTES_MAX: usize = REPLY_BYTES_MAX;
 /// The same for the fuel that the calls have used: about 50 ms, for which all other commands wait.
-const BATCH_FUEL_MAX: u64 = 100_000_000;
+pub(super) const BATCH_FUEL_MAX: u64 = 100_000_000;
 /// The same for results and events together. So a batch that has an entry to itself always fits.
 const BATCH_ANSWERED_BYTES_MAX: usize = 16 << 20;
 
@@ -46,8 +46,8 @@ impl CallIndexes {
     }
 }
 
-/// Returns the outcome of a call that has failed only because earlier calls of its module have used
-/// up the fuel or the room of the entry. Digests cover these words.
+/// Returns the outcome of a call at level 9 that has failed only because earlier calls of its
+/// module have used up the fuel or the room of the entry. Digests cover these words.
 pub(super) fn entry_is_full() -> Outcome {
     let message = "earlier commands have used up the module's fuel or room in one log entry; \
                    nothing was changed. Try again";

@@ -10,6 +10,7 @@ use super::Run;
 use super::calls::CallIndexes;
 use super::host::{Host, outcome};
 use super::observer::CommandResult;
+use super::room::held_bytes;
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::idempotency::{KeptAnswers, is_final};
 use crate::state_machine::keys;
@@ -60,6 +61,7 @@ impl Ended {
 impl Run<'_> {
     /// Applies an entry to the overlay and the tables. Skips an entry that was applied before.
     pub fn entry(&mut self, entry: &Entry) -> Result<BatchReply, Fault> {
+        self.entry_bytes = 0;
         let lsn = Lsn(entry.log_id.index);
         let next = self.position.next();
         if lsn < next {
@@ -93,7 +95,6 @@ impl Run<'_> {
             Some((header, commands)) => self.batch(entry.log_id, &header, &commands, &mut trail)?,
             None => Vec::new(),
         };
-        self.answered_bytes += trail.size() as u64;
         let digest = trail.finish(self.overlay.top());
         for observer in &mut self.observers {
             observer.end_entry(&mut self.overlay)?;
@@ -127,21 +128,25 @@ impl Run<'_> {
         trail: &mut DigestInput,
     ) -> Result<Vec<(Lsn, Outcome)>, Fault> {
         let (lsn, mut guest) = (Lsn(log_id.index), Guest::default());
+        // The instance of the previous entry must not stay in memory beside that of this one.
+        self.guests.last = None;
         self.record_aborts();
         self.call_indexes = CallIndexes::default();
         for command in self.due(lsn) {
             self.gate.begin_command(CommandPosition { lsn, index: SCHEDULED_INDEX });
+            let bytes_before = self.entry_bytes;
             let context = self.context(header, lsn, SCHEDULED_INDEX, Caller::HOST);
             self.dispatch(log_id.leader_id.node_id, context, &Action::Host(command), &mut guest)?;
-            self.gate.end_command();
+            self.gate.end_command(self.entry_bytes - bytes_before);
         }
         let mut outcomes = Vec::with_capacity(commands.len());
         for (index, packed) in (0u32..).zip(commands) {
+            let bytes_before = self.entry_bytes;
             let (at, ended) = self.command(log_id, header, index, packed, &mut guest)?;
-            trail.command(at, &ended.outcome, ended.author, &ended.events);
+            self.entry_bytes += trail.command(at, &ended.outcome, ended.author, &ended.events);
             outcomes.push((at, ended.outcome));
             self.replace_aborted(log_id, header, index, &mut guest)?;
-            self.gate.end_command();
+            self.gate.end_command(self.entry_bytes - bytes_before);
         }
         self.guests.last = guest.default;
         Ok(outcomes)
@@ -194,6 +199,10 @@ impl Run<'_> {
             Admission::Run => {}
             Admission::Repeated(at, outcome) => return Ok((at, Ended::unrun(outcome))),
             Admission::Stale => return rejected(Rejection::Stale),
+        }
+        // An aborted command needs no room, and must not come again.
+        if self.is_full_for(&action, guest) && self.abort_of(index).is_none() {
+            return rejected(Rejection::EntryFull);
         }
         self.gate.begin_command(CommandPosition { lsn, index });
         let ended = match self.registry.accounts.admit(&caller) {
@@ -258,6 +267,7 @@ impl Run<'_> {
         if let Some(context) = followed {
             self.follow_command(leader, &context)?;
         }
+        self.entry_bytes += held_bytes(self.overlay.top());
         let (overlay, registry) = (&self.overlay, &*self.registry);
         let Ended { outcome, events, .. } = &ended;
         let result = CommandResult { lsn, index, outcome, events, overlay, registry };

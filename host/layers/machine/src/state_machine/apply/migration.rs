@@ -29,7 +29,7 @@ use crate::state_machine::layout::{Audit, Consent, CopyProgress, Record};
 use crate::state_machine::place::Active;
 use crate::state_machine::registry::{Installed, Migration};
 use crate::types::{Feature, Level, Lsn, Outcome};
-use crate::wasm::{EntryContext, EntryRun, Fault, Module};
+use crate::wasm::{EntryContext, EntryRun, Fault, Module, WRITTEN_ROWS_MAX};
 
 /// Maximum number of steps in a whole migration. A longer one is refused. Each step has at most the
 /// fuel of one command.
@@ -263,6 +263,11 @@ impl Host<'_> {
                     from,
                     &format!("writes more than {MIGRATION_BYTES_MAX} bytes"),
                 ));
+            }
+            if self.overlay.top().len() > WRITTEN_ROWS_MAX
+                && self.registry.level.has(Feature::BoundedEntries)
+            {
+                return Err(too_large(from, &format!("writes more than {WRITTEN_ROWS_MAX} rows")));
             }
             if cursor.is_none() {
                 return Ok(());

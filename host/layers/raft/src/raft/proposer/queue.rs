@@ -324,7 +324,14 @@ impl Queue {
         let had_enough = state.has_enough();
         if !state.closed {
             state.commands += group.commands.len();
-            state.waiting.push_back(group);
+            // Commands that were sent before are older. Behind the new ones, they could find each
+            // entry full.
+            let place = if class.first_attempt {
+                state.waiting.len()
+            } else {
+                state.waiting.partition_point(|other| !other.class.first_attempt)
+            };
+            state.waiting.insert(place, group);
         }
         let wakes = !had_enough && state.has_enough();
         drop(state);

@@ -180,8 +180,8 @@ impl Shadow {
 
 /// Returns whether the module has not decided this outcome, so that a replay would show nothing.
 fn never_ran(outcome: &Outcome) -> bool {
-    use Rejection::{Malformed, ModuleChanged, NoModule, Stale};
-    matches!(outcome, Outcome::Rejected(ModuleChanged | NoModule | Stale | Malformed))
+    use Rejection::{EntryFull, Malformed, ModuleChanged, NoModule, Stale};
+    matches!(outcome, Outcome::Rejected(ModuleChanged | NoModule | Stale | Malformed | EntryFull))
         || [entry_is_full(), batch_is_full()].contains(outcome)
 }
 
