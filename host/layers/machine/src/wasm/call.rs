@@ -14,6 +14,7 @@ use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::fuel::Fuel;
 use super::history::History;
 use super::installed_rules::{RuleChange, RuleLookup};
+use super::limiter::Meter;
 use super::module_log::{ModuleLog, Origin};
 use super::overlay::Overlay;
 use super::prices::Prices;
@@ -330,11 +331,13 @@ pub(super) struct MemoryLimit {
     pub held_bytes: usize,
     /// True if the memory was not allowed to grow.
     pub has_refused: bool,
+    /// Charges the memory of a read-only call before it grows. A refusal ends the call.
+    pub meter: Option<Meter>,
 }
 
 impl MemoryLimit {
     pub fn new(bytes: u64) -> Self {
-        Self { bytes, held_bytes: 0, has_refused: false }
+        Self { bytes, held_bytes: 0, has_refused: false, meter: None }
     }
 }
 
@@ -350,6 +353,9 @@ impl ResourceLimiter for MemoryLimit {
             return Err(ImportError::Limit("the memory that a module begins with").into());
         }
         if allowed {
+            if let Some(meter) = &mut self.meter {
+                meter(desired)?;
+            }
             self.held_bytes = desired;
         }
         self.has_refused |= !allowed;

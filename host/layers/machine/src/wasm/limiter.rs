@@ -2,8 +2,7 @@
 //!
 //! A call waits for a slot until its deadline. While a slot is taken, one thread advances the epoch
 //! of the read engine every few milliseconds. At each advance, running calls compare their deadline
-//! with the time, and charge their memory. The thread sleeps while there are no calls, and ends
-//! with the runtime.
+//! with the time. The thread sleeps while there are no calls, and ends with the runtime.
 //!
 //! A call that reads from a disk notices its deadline only after the read. If it runs on a thread
 //! of tokio, no other thread may be waiting for sockets and timers: tokio leaves that to the next
@@ -16,12 +15,11 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex};
 use quorate_wire::Failure;
 use tokio::runtime::Handle;
-use wasmtime::{Engine, UpdateDeadline};
+use wasmtime::Engine;
 
 use super::Runtime;
-use super::call_error::ImportError;
 use super::idle::AllIdle;
-use super::program::{CallEnd, RunningInstance};
+use super::program::CallEnd;
 use super::read::IDLE_BYTES_MAX;
 use crate::types::Caller;
 
@@ -40,7 +38,7 @@ const IDLE_TICKS: u32 = 20;
 
 /// Sets the charge for one instance to a number of bytes, or refuses that. Dropping it releases the
 /// charge.
-type Meter = Box<dyn FnMut(usize) -> Result<(), Failure> + Send + Sync>;
+pub(super) type Meter = Box<dyn FnMut(usize) -> Result<(), Failure> + Send + Sync>;
 /// Creates meters.
 type Meters = Arc<dyn Fn() -> Meter + Send + Sync>;
 
@@ -150,20 +148,11 @@ impl ReadLimiter {
         Some(ReadPermit { shared: &self.shared, call })
     }
 
-    /// Lets the next call of an instance charge its memory whenever it checks its end. The charge
+    /// Returns the meter for a new instance, which takes the whole size of its memory. The charge
     /// lasts as long as the instance, which is not kept if it has one.
-    pub fn meter(&self, live: &mut RunningInstance, end: CallEnd) {
-        let Some(meters) = self.meters.get().cloned() else { return };
-        let mut meter: Option<Meter> = None;
-        live.store.epoch_deadline_callback(move |store| {
-            if end.is_reached() {
-                return Err(ImportError::Deadline.into());
-            }
-            if let bytes @ 1.. = store.data().memory.held_bytes.saturating_sub(IDLE_BYTES_MAX) {
-                meter.get_or_insert_with(|| meters())(bytes)?;
-            }
-            Ok(UpdateDeadline::Continue(1))
-        });
+    pub fn meter(&self) -> Option<Meter> {
+        let mut meter = self.meters.get()?();
+        Some(Box::new(move |bytes: usize| meter(bytes.saturating_sub(IDLE_BYTES_MAX))))
     }
 }
 

@@ -242,7 +242,7 @@ impl Module {
         let idle = if is_live_query { None } else { compiled.idle.take() };
         let live = match idle {
             Some(mut live) => {
-                live.renew(end.clone());
+                live.renew(end);
                 live.store.data_mut().begin(mode, Overlay::new(view), context);
                 Ok(live)
             }
@@ -253,13 +253,13 @@ impl Module {
                 let limits = Limits { memory_bytes, ..self.description().limits };
                 let mut call = Call::new(Arc::clone(&self.name), prefix, &limits, false);
                 call.recorder = recorder;
+                call.memory.meter = compiled.limiter.meter();
                 call.begin(mode, Overlay::new(view), context);
-                compiled.read.start(call, Some(end.clone()))
+                compiled.read.start(call, Some(end))
             }
         };
         let mut held_bytes = 0;
         let ran = live.and_then(|mut live| {
-            compiled.limiter.meter(&mut live, end);
             let answer = run(&mut live, &compiled.read.exports);
             held_bytes = live.store.data().memory.held_bytes;
             answer.map(|answer| (live, answer))
