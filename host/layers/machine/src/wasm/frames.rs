@@ -22,9 +22,11 @@ const HOST_BYTES: u64 = 256 << 10;
 const INTERPRETER_LINK_BYTES: u32 = 16;
 /// The number of instructions within which a function for ARM has checked the stack.
 const ARM_PROLOGUE_MAX: usize = 12;
+/// The same for x86, in bytes.
+const X86_PROLOGUE_BYTES_MAX: usize = 32;
 
 /// Returns the most native stack that the code of `file` can use before a counter ends it, or
-/// `None` if the code lacks a function. `weights` has the functions of each core module.
+/// `None` if a frame cannot be read. `weights` has the functions of each core module.
 pub(super) fn stack_needed(
     component: &Component,
     file: &[u8],
@@ -38,7 +40,7 @@ pub(super) fn stack_needed(
         // The worst chain of calls repeats the function with the most bytes for its weight.
         let mut worst_chain = 0;
         for weight in functions {
-            let frame = u64::from(frames.next()?);
+            let frame = u64::from(frames.next().flatten()?);
             largest_frame = largest_frame.max(frame);
             if let Some(weight) = weight {
                 worst_chain = worst_chain.max(frame * u64::from(limit.calls_of(*weight) + 1));
@@ -55,8 +57,10 @@ pub(super) fn stack_needed(
     Some(counted + largest_frame + HOST_BYTES)
 }
 
-/// Returns the size of each function's frame in bytes, in the order of the file.
-fn sizes(component: &Component) -> impl Iterator<Item = u32> {
+/// Returns the size of each function's frame in bytes, in the order of the file. It is 0 for a
+/// function that does not check the stack, because it calls nothing and keeps all values in
+/// registers. It is `None` if the check has an unknown form.
+fn sizes(component: &Component) -> impl Iterator<Item = Option<u32>> {
     let read = if component.engine().is_pulley() {
         interpreter_frame
     } else if cfg!(target_arch = "x86_64") {
@@ -65,8 +69,7 @@ fn sizes(component: &Component) -> impl Iterator<Item = u32> {
         arm_frame
     };
     let text = component.text();
-    // A function that calls nothing and keeps all values in registers does not check the stack.
-    component.functions().map(move |function| read(&text[function.offset..]).unwrap_or(0))
+    component.functions().map(move |function| read(&text[function.offset..][..function.len]))
 }
 
 /// Returns the position of each core instance's module in the file. It is `None` once a module has
@@ -114,12 +117,18 @@ fn interpreter_frame(code: &[u8]) -> Option<u32> {
         [PUSH_FRAME_SAVE, size @ ..] => u16::from_le_bytes(*size.first_chunk()?).into(),
         [PUSH_FRAME, STACK_ALLOC, size @ ..] => u32::from_le_bytes(*size.first_chunk()?),
         [PUSH_FRAME, ..] => 0,
-        _ => return None,
+        _ => return Some(0),
     };
     Some(bytes + INTERPRETER_LINK_BYTES)
 }
 
 fn x86_frame(code: &[u8]) -> Option<u32> {
+    // cmp r10, rsp
+    let mut prologue = code.windows(3).take(X86_PROLOGUE_BYTES_MAX);
+    if !prologue.any(|bytes| bytes == [0x4c, 0x3b, 0xd4]) {
+        return Some(0);
+    }
+
     // push rbp; mov rbp, rsp; mov r10, [rdi + _]; mov r10, [r10 + _]
     let [0x55, 0x48, 0x89, 0xe5, 0x4c, 0x8b, 0x57, _, 0x4d, 0x8b, 0x52, _, rest @ ..] = code else {
         return None;
@@ -140,6 +149,7 @@ fn x86_frame(code: &[u8]) -> Option<u32> {
 /// The limit of the stack is in x16. A size that fits into no `add` is put into x17 first.
 fn arm_frame(code: &[u8]) -> Option<u32> {
     let mut x17 = 0_u64;
+    let mut has_check = false;
     for word in code.as_chunks().0.iter().take(ARM_PROLOGUE_MAX) {
         let word = u32::from_le_bytes(*word);
         let field = |lowest: u32, bits: u32| (word >> lowest) & ((1 << bits) - 1);
@@ -148,7 +158,10 @@ fn arm_frame(code: &[u8]) -> Option<u32> {
             return Some(field(10, 12) << (12 * field(22, 1)));
         } else if word == 0x8b31_6210 {
             // add x16, x16, x17
-            return x17.try_into().ok();
+            return u32::try_from(x17).ok().filter(|bytes| *bytes > 0);
+        } else if word == 0xeb30_63ff {
+            // cmp sp, x16
+            has_check = true;
         } else if word & 0x5f80_001f == 0x5280_0011 {
             // movz or movk: 16 bits of x17
             x17 |= u64::from(field(5, 16)) << (16 * field(21, 2));
@@ -157,7 +170,7 @@ fn arm_frame(code: &[u8]) -> Option<u32> {
             x17 = (u64::MAX >> (63 - field(10, 6))).rotate_right(field(16, 6));
         }
     }
-    None
+    if has_check { None } else { Some(0) }
 }
 
 #[cfg(test)]

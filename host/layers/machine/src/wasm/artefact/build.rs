@@ -126,10 +126,9 @@ pub(super) fn compile(
         if let (Some((file, _)), Some(limit)) = (&counted, target.stack.limit) {
             let needed = frames::stack_needed(&component, bytes, &file.weights(), limit);
             if needed.is_none() {
-                // An overflow would still be no outcome.
                 crate::logging::warn!("cannot read the frames of a module's machine code");
             }
-            let has_large_frames = needed.is_some_and(|bytes| bytes > limit.stack_bytes() as u64);
+            let has_large_frames = needed.is_none_or(|bytes| bytes > limit.stack_bytes() as u64);
             findings = Findings { has_large_frames, ..Findings::of_file(file) };
         }
         packed.push(findings.pack());

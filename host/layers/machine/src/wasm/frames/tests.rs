@@ -32,7 +32,7 @@ fn the_size_of_a_frame_foretells_the_depth_at_which_the_native_stack_ends() {
         // Each size of frame has other first instructions.
         for kept in [0, 20, 4200] {
             let component = Component::new(&engine, recursion(kept)).unwrap();
-            let frame = sizes(&component).next().unwrap() as usize;
+            let frame = sizes(&component).next().flatten().unwrap() as usize;
             let trap_at = |depth: usize| {
                 let mut store = Store::new(&engine, ());
                 let instance = Linker::new(&engine).instantiate(&mut store, &component).unwrap();
