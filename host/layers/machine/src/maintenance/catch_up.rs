@@ -11,6 +11,7 @@ use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::thread::run_on_apply_thread;
 use crate::state_machine::{CrashMarker, Machine, read_mark};
 use crate::storage::{Log, StateStore};
+use crate::types::Lsn;
 use crate::wasm::Runtime;
 
 /// Size of the entries that are applied together, in bytes. The time is checked after each run.
@@ -59,7 +60,7 @@ pub fn catch_up(
                 // The first half may not contain the entry that fails.
                 Err(_) if run.len() > 1 => entries_max = run.len() / 2,
                 Err(_) if may_recover && began.elapsed() < time => sleep(RETRY_PAUSE),
-                Err(fault) => return Err(MaintenanceError::Apply(fault)),
+                Err(fault) => return Err(MaintenanceError::Apply(fault.at_entry(Lsn(next)))),
             }
         }
         Ok(())

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use crate::maintenance::catch_up::catch_up;
 use crate::maintenance::error::{MaintenanceError, show};
-use crate::state_machine::StateSummary;
+use crate::state_machine::{CrashMarker, StateSummary};
 use crate::storage::{
     DataDirectory, Identity, Log, LogOptions, RocksLogDevice, RocksStateOptions, StateDirectories,
     StateStore, snapshots,
 };
-use crate::types::{FrontendKind, LogId, Pages, Range, StateDigest, View, ViewError, Vote};
-use crate::wasm::{Runtime, RuntimeOptions};
+use crate::types::{FrontendKind, LogId, Lsn, Pages, Range, StateDigest, View, ViewError, Vote};
+use crate::wasm::{Fault, Runtime, RuntimeOptions};
 
 /// Options for a state that is read only once.
 pub(in crate::maintenance) const STATE_OPTIONS: RocksStateOptions =
@@ -107,13 +107,14 @@ impl Opened {
     /// frontend was killed, the registry may be old before.
     pub fn catch_up(self) -> Result<Self, MaintenanceError> {
         let (ground, identity) = (self.ground, self.survey.identity);
-        catch_up(
-            &ground.log,
-            Arc::clone(&ground.state) as _,
-            ground.runtime()?,
-            Duration::MAX,
-            None,
-        )?;
+
+        // An entry that has ended the frontend would end this process too, without a message.
+        let path = ground.directory.path().join(CrashMarker::FILE_NAME);
+        let last_logged = Lsn(self.survey.last.map_or(0, |last| last.index));
+        let marker = CrashMarker::open(&path, last_logged).ok().map(Arc::new);
+        let state = Arc::clone(&ground.state);
+        catch_up(&ground.log, state, ground.runtime()?, Duration::MAX, marker.as_ref())
+            .map_err(with_way_out)?;
         Self::survey(ground, identity)
     }
 
@@ -133,6 +134,16 @@ impl Opened {
         };
         Ok(Self { survey, standing, ground })
     }
+}
+
+/// Adds the way out to the error of a recovery that cannot apply an entry.
+pub(super) fn with_way_out(error: MaintenanceError) -> MaintenanceError {
+    let MaintenanceError::Apply(fault) = error else { return error };
+    MaintenanceError::Apply(Fault(format!(
+        "{fault}. To go on without that entry and all later ones, start this frontend, save its \
+         state with `quorate backup save FILE --stale`, and restore that backup. If the entry is \
+         not known to be committed, --drop-uncommitted is enough"
+    )))
 }
 
 /// Reads and checks every record of a data directory, in the log, the state and the snapshots.

@@ -41,7 +41,7 @@ fn explain_on(sandbox: &ReplaySandbox, lsn: Lsn) -> Result<Explanation, Maintena
             Some((at, before)) if at.log_id.index == lsn.0 => (before, Some(at)),
             _ => (entries, None),
         };
-        applier.apply(before, &|_| Ok(())).map_err(MaintenanceError::Apply)?;
+        applier.replay(before, &|_| Ok(())).map_err(MaintenanceError::Apply)?;
         if let Some(entry) = at {
             explained = applier.explain(entry).map_err(MaintenanceError::Apply)?;
         }

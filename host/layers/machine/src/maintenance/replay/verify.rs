@@ -141,13 +141,15 @@ impl<'a> Verification<'a> {
         let (machine, mut applier) = sandbox.machine()?;
         self.judge_base()?;
         let total = (to.0 + 1).saturating_sub(sandbox.base.next());
-        sandbox.each_run(to.0, |entries| {
-            if self.done.disagreement.is_some() || entries.is_empty() {
-                return Ok(());
+        sandbox.each_run(to.0, |mut entries| {
+            // Only the replies of one commit are sure to fit into memory.
+            while self.done.disagreement.is_none() && !entries.is_empty() {
+                let replies = applier.apply_run(entries, &|_| Ok(()));
+                let replies = replies.map_err(MaintenanceError::Apply)?;
+                self.judge(&machine, entries, &replies)?;
+                progress(Progress::Replayed(self.done.entries, total));
+                entries = &entries[replies.len()..];
             }
-            let replies = applier.apply(entries, &|_| Ok(())).map_err(MaintenanceError::Apply)?;
-            self.judge(&machine, entries, &replies)?;
-            progress(Progress::Replayed(self.done.entries, total));
             Ok(())
         })?;
         if self.done.disagreement.is_none() && self.done.last.0 == sandbox.applied() {

@@ -22,8 +22,9 @@ use crate::storage::{Log, RocksState, StateStore};
 use crate::types::{Caller, Cancel, Entry, Lsn, ModuleDigest, StateDigest, ViewError};
 use crate::wasm::{EntryRun, Module, Overlay, ReadCall, Runtime, RuntimeOptions, Tracer};
 
-/// Number of entries that are applied in one call.
-const RUN_ENTRIES: usize = 32;
+/// Number of entries that are applied in one call. Their replies and the tested module's writes
+/// stay in memory together, beside the work of a running frontend.
+const RUN_ENTRIES: usize = 1;
 /// Number of findings of one `check` that are reported in detail.
 const FINDINGS_MAX: u64 = 200;
 
