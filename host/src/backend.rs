@@ -121,7 +121,8 @@ impl Services {
         let barrier = barrier::Barrier::new(cluster.clone());
         let config = cluster.config().get();
         let engine_keys = EngineKeys::of_frontend(&config);
-        let documents = documents.with_charge(charge(&memory, config.document_cache_bytes));
+        let documents =
+            documents.with_charge(charge(&memory, config.document_cache_bytes), memory.meters());
         Ok(Self {
             copies: Copies::new(cluster.clone(), documents.clone()),
             cluster,

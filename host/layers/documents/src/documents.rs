@@ -20,6 +20,7 @@ mod counts;
 mod disk;
 mod engine_keys;
 mod failure;
+mod fetch;
 mod folders;
 mod keys;
 mod large;

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::backups::FindBackups;
 use super::claims::Peers;
 use super::counts::{Counter, DocumentCounts};
+use super::fetch::Meters;
 use super::folders::{Folder, Folders, OWNER_FRESH, failed};
 use super::marker::Marker;
 use super::outage::Outage;
@@ -46,6 +47,7 @@ pub struct Documents {
     pub(super) peers: Option<Arc<dyn Peers>>,
     pub(super) backups: Option<FindBackups>,
     charge: Option<Charge>,
+    pub(super) meters: Option<Meters>,
 }
 
 pub(super) struct Inner {
@@ -123,7 +125,7 @@ impl Documents {
             counters: Counters::default(),
             outage: Outage::default(),
         };
-        Self { inner: Arc::new(inner), peers: None, backups: None, charge: None }
+        Self { inner: Arc::new(inner), peers: None, backups: None, charge: None, meters: None }
     }
 
     /// Tells this cluster from others that were restored to the same generation. `find` returns
@@ -140,9 +142,9 @@ impl Documents {
     }
 
     /// Charges each document that is read from now on, until neither the cache nor an answer needs
-    /// it.
-    pub fn with_charge(self, charge: Charge) -> Self {
-        Self { charge: Some(charge), ..self }
+    /// it. A large document is read only if one of `meters` has the memory for it.
+    pub fn with_charge(self, charge: Charge, meters: Meters) -> Self {
+        Self { charge: Some(charge), meters: Some(meters), ..self }
     }
 
     /// Charges the content of a new document in the same way.
@@ -257,21 +259,17 @@ impl Documents {
     }
 
     async fn load(&self, location: &Location, deadline: Instant) -> Result<Bytes, Unread> {
-        let Inner { store, folders, counters, .. } = &*self.inner;
+        let Inner { folders, counters, .. } = &*self.inner;
         let folder = folders.of(location, deadline).await.map_err(Unread::Failed)?;
-        let found = folder
-            .calls
-            .make(deadline, || store.get_in(&folder.location, location, DOCUMENT_BYTES_MAX))
-            .await;
-        let found = found.map_err(|error| Unread::Failed(failed(location, &error)))?;
-        let Some(content) = found else {
+        let found = self.fetch(&folder, location, DOCUMENT_BYTES_MAX, deadline).await;
+        let Some(content) = found.map_err(Unread::Failed)? else {
             // If the whole folder is gone, the document is not missing but out of reach.
             let seen = folders.look(&folder, Duration::ZERO, deadline).await;
             return Err(seen.map_or_else(Unread::Failed, |_| Unread::Missing));
         };
         counters.read.add(1);
         self.inner.outage.end();
-        Ok(self.charged(content))
+        Ok(content)
     }
 
     /// Writes new documents. All are durable when this returns. Counts as done for a document that

@@ -22,6 +22,14 @@ fn path(location: &Location) -> &Path {
 /// Returns the content of a file, or `None` if there is no regular file at the location.
 /// Fails without reading a file of more than `bytes_max`.
 pub fn get(location: &Location, bytes_max: usize) -> Result<Option<Bytes>, StoreError> {
+    get_checked(location, |bytes| StoreError::check_size(bytes, bytes_max))
+}
+
+/// Returns the same, if `check_size` accepts the size of the file.
+pub fn get_checked(
+    location: &Location,
+    check_size: impl FnOnce(u64) -> Result<(), StoreError>,
+) -> Result<Option<Bytes>, StoreError> {
     // Without `NONBLOCK`, opening a named pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = match rustix::fs::open(path(location), flags, Mode::empty()) {
@@ -32,9 +40,7 @@ pub fn get(location: &Location, bytes_max: usize) -> Result<Option<Bytes>, Store
     if !metadata.is_file() {
         return Ok(None);
     }
-    if metadata.len() > bytes_max as u64 {
-        return Err(StoreError::too_large(metadata.len(), bytes_max));
-    }
+    check_size(metadata.len())?;
     let mut content = Vec::with_capacity(metadata.len() as usize);
     file.take(metadata.len()).read_to_end(&mut content).map_err(refused)?;
     Ok(Some(content.into()))

@@ -56,20 +56,18 @@ impl Documents {
         if Instant::now() >= deadline {
             return None;
         }
-        let get = || inner.store.get_in(&folder.location, &location, bytes_max);
-        let found = folder.calls.make(deadline, get).await;
+        let found = self.fetch(&folder, &location, bytes_max, deadline).await;
         let found =
             found.inspect_err(|error| crate::logging::debug!(%location, "not read: {error}"));
         let content = found.ok().flatten().filter(|content| content.len() <= bytes_max)?;
         inner.counters.read.add(1);
         inner.counters.answered.add(1);
-        Some(self.charged(content))
+        Some(content)
     }
 
     async fn prove_missing(&self, location: &str, deadline: Instant) -> Option<Bytes> {
         let location = Location::parse(location).ok().filter(|_| Instant::now() < deadline)?;
         let folder = self.inner.folders.known(&location.parent()?)?;
-        let get = || self.inner.store.get_in(&folder.location, &location, 0);
-        matches!(folder.calls.make(deadline, get).await, Ok(None)).then(Bytes::new)
+        matches!(self.fetch(&folder, &location, 0, deadline).await, Ok(None)).then(Bytes::new)
     }
 }

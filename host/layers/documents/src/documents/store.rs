@@ -1,6 +1,7 @@
 //! The interface to stores of documents.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, ready};
@@ -8,6 +9,9 @@ use futures_util::stream::BoxStream;
 use futures_util::{FutureExt, TryStreamExt};
 
 use super::Location;
+
+/// Takes the size of a document in bytes, and fails if the document must not be loaded.
+pub type SizeCheck = Arc<dyn Fn(u64) -> Result<(), StoreError> + Send + Sync>;
 
 /// A client of all kinds of stores: folders, and buckets of object stores.
 ///
@@ -28,13 +32,13 @@ pub trait DocumentStore: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<(), StoreError>>;
 
     /// Works as [`get`](Self::get) for a document below `folder`. On a disk, fails with
-    /// [`StoreErrorKind::OutsideFolder`] if a symbolic link leads out of the folder. May fail with
-    /// [`StoreErrorKind::TooLarge`] instead of loading a document of more than `bytes_max`.
+    /// [`StoreErrorKind::OutsideFolder`] if a symbolic link leads out of the folder. A store that
+    /// knows the size of the document asks `check_size` before it loads the content.
     fn get_in(
         &self,
         _folder: &Location,
         location: &Location,
-        _bytes_max: usize,
+        _check_size: SizeCheck,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         self.get(location)
     }
@@ -182,6 +186,11 @@ impl StoreError {
     pub(super) fn too_large(bytes: u64, bytes_max: usize) -> Self {
         let reason = format!("it has {bytes} bytes, at most {bytes_max} are possible");
         Self::new(StoreErrorKind::TooLarge, reason)
+    }
+
+    /// Fails for a document of more than `bytes_max`.
+    pub(super) fn check_size(bytes: u64, bytes_max: usize) -> Result<(), Self> {
+        if bytes > bytes_max as u64 { Err(Self::too_large(bytes, bytes_max)) } else { Ok(()) }
     }
 
     /// Returns the error for a call whose answer did not come in time.

@@ -19,6 +19,7 @@ use super::failure::{lacks_bucket, translated};
 use super::keys::Keys;
 use super::own_places::OwnPlaces;
 use super::reload::LoadedKeys;
+use super::store::SizeCheck;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
     disk, listing, ranges, survey,
@@ -196,7 +197,8 @@ pub(super) fn refused(reason: impl ToString) -> StoreError {
 impl DocumentStore for Stores {
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         if location.scheme() != Scheme::File {
-            return get_object(self.clone(), location.clone(), DOCUMENT_BYTES_MAX).boxed();
+            let check_size = Arc::new(|bytes| StoreError::check_size(bytes, DOCUMENT_BYTES_MAX));
+            return get_object(self.clone(), location.clone(), check_size).boxed();
         }
         let location = location.clone();
         on_disk(move || disk::get(&location, DOCUMENT_BYTES_MAX))
@@ -224,16 +226,16 @@ impl DocumentStore for Stores {
         &self,
         folder: &Location,
         location: &Location,
-        bytes_max: usize,
+        check_size: SizeCheck,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         if location.scheme() != Scheme::File {
-            return get_object(self.clone(), location.clone(), bytes_max).boxed();
+            return get_object(self.clone(), location.clone(), check_size).boxed();
         }
         let (own, folder, location) = (Arc::clone(&self.own), folder.clone(), location.clone());
         on_disk(move || {
             own.check_document(&folder, &location)?;
             disk::check_links(&folder, &location)?;
-            disk::get(&location, bytes_max)
+            disk::get_checked(&location, &*check_size)
         })
     }
 
@@ -366,20 +368,18 @@ impl DocumentStore for Stores {
     }
 }
 
-/// Returns a document in a bucket. Does not load one of more than `bytes_max`.
+/// Returns a document in a bucket. Does not load one whose size `check_size` refuses.
 async fn get_object(
     stores: Stores,
     location: Location,
-    bytes_max: usize,
+    check_size: SizeCheck,
 ) -> Result<Option<Bytes>, StoreError> {
     let (client, path) = stores.client(&location, 0).await?;
     let found = match client.get(&path).await {
         Err(error @ Error::NotFound { .. }) if !lacks_bucket(&error) => return Ok(None),
         found => found.map_err(|error| client.failed(error))?,
     };
-    if found.meta.size > bytes_max as u64 {
-        return Err(StoreError::too_large(found.meta.size, bytes_max));
-    }
+    check_size(found.meta.size)?;
     found.bytes().await.map(Some).map_err(|error| client.failed(error))
 }
 

@@ -298,3 +298,24 @@ async fn a_folder_is_empty_only_without_any_file_or_link_and_on_a_mounted_disk()
     fs::rename(&lake, dir.path().join("away")).unwrap();
     assert!(!is_empty(&lake.join("new")).await);
 }
+
+#[tokio::test]
+async fn a_large_document_is_not_loaded_without_the_memory_for_it() {
+    type Meter = Box<dyn FnMut(usize) -> Result<(), quorate_wire::Failure> + Send + Sync>;
+    fn refusal(bytes: usize) -> quorate_wire::Failure {
+        quorate_wire::Failure::of(errors::OUT_OF_MEMORY, bytes.to_string())
+    }
+    fn meter() -> Meter {
+        Box::new(|bytes| Err(refusal(bytes)))
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let lake = url(folder.path());
+    let documents = cluster(1, disk()).with_peers(others(&[]));
+    let documents = documents.with_charge(Arc::new(|content: Bytes| content), Arc::new(meter));
+    documents.claim(&lake, soon()).await.unwrap();
+    fs::write(folder.path().join("small"), "a").unwrap();
+    fs::write(folder.path().join("large"), vec![0; 2 << 20]).unwrap();
+
+    assert_eq!(read(&documents, &format!("{lake}/small")).await, Ok(Some("a".into())));
+    assert_eq!(read(&documents, &format!("{lake}/large")).await, Err(refusal(2 << 20)));
+}
