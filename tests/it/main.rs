@@ -71,6 +71,7 @@ mod lake_tools;
 mod lake_versions;
 mod lake_workers;
 mod lake_writers;
+mod largest;
 mod lifecycle;
 mod links;
 mod live_events;
