@@ -123,7 +123,10 @@ fn apply_all(
     }
     let (machine, mut applier) = Machine::open(Arc::clone(&ground.state) as _, ground.runtime()?)?;
     let next = machine.applied().log_id.map_or(0, |id| id.index + 1);
-    log.each_portion(next, |entries| apply(&mut applier, log, entries).map(|_| ()))?;
+    let durable = |id: &LogId| log.wait_durable(id).map_err(|error| Fault(error.to_string()));
+    log.each_portion(next, |entries| {
+        applier.replay(entries, &durable).map_err(MaintenanceError::Apply)
+    })?;
 
     let generation = Generation(old.0 + 1);
     let view = machine.view();

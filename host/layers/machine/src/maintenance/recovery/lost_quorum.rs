@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 
 use crate::maintenance::error::{MaintenanceError, show};
 use crate::maintenance::recovery::generation::{NewGeneration, StartedGeneration, begin};
-use crate::maintenance::recovery::survey::{Opened, Survey};
+use crate::maintenance::recovery::survey::{Opened, Survey, with_way_out};
 use crate::types::{Frontend, FrontendKind, Lsn};
 
 /// The parameters of a recovery.
@@ -130,6 +130,7 @@ impl Recovery {
         };
         drop(others);
         begin(survivor.ground, (identity.cluster, identity.generation), beginning)
+            .map_err(with_way_out)
     }
 }
 

@@ -159,7 +159,7 @@ fn replay_to(
     in_sandbox(options, Some(before), |stage| {
         let (machine, mut applier) = stage.machine()?;
         let applied = stage.each_run(lsn.0, |entries| {
-            applier.apply(entries, &|_| Ok(())).map(drop).map_err(MaintenanceError::Apply)
+            applier.replay(entries, &|_| Ok(())).map_err(MaintenanceError::Apply)
         });
         let digest = match applied {
             Ok(()) if machine.lsn() == lsn => Ok(machine.view().digest()),
