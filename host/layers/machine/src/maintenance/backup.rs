@@ -22,6 +22,8 @@ mod names;
 mod read;
 mod save;
 mod succession;
+#[cfg(test)]
+mod tests;
 mod transfer;
 mod unfinished;
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::super::directory::{REREAD_TABLES, next_in_turn};
 use super::*;
+use crate::storage::StorageErrorKind;
 use crate::types::Lsn;
 
 /// Returns the table files in a folder.
@@ -19,6 +20,100 @@ fn rot(path: &Path) {
     let middle = content.len() / 2;
     content[middle] ^= 1;
     fs::write(path, content).unwrap();
+}
+
+/// Returns the position of the first table file in a manifest.
+fn first_table(manifest: &Manifest) -> usize {
+    manifest.files.iter().position(|file| file.name.ends_with(".sst")).unwrap()
+}
+
+/// Damages a table file of the snapshot in `folder`, and gives its manifest the checksum of the
+/// damaged file. Release 0.6.0 built such snapshots.
+fn certify_damage(folder: &Path) -> Manifest {
+    let mut manifest = files::read_manifest(folder).unwrap();
+    let table = first_table(&manifest);
+    let path = folder.join(&manifest.files[table].name);
+    rot(&path);
+    manifest.files[table].checksum = crc32fast::hash(&fs::read(&path).unwrap());
+    files::write_manifest(folder, &manifest).unwrap();
+    manifest
+}
+
+fn is_reported_as_damaged(state: &StateDirectories) -> bool {
+    let failure = state.failure().borrow().clone();
+    failure.is_some_and(|failure| failure.0.kind == StorageErrorKind::Damage)
+}
+
+#[test]
+fn damage_in_a_new_table_file_or_in_the_list_of_tables_gets_into_no_snapshot() {
+    for part in [".sst", "MANIFEST-"] {
+        let dir = tempfile::tempdir().unwrap();
+        let (state, snapshots) = open(dir.path());
+        apply(&*state, 5);
+        state.flush().unwrap();
+        let folder = dir.path().join("state/gen-1");
+        let name = names(&folder).unwrap().into_iter().rfind(|name| name.contains(part));
+        rot(&folder.join(name.unwrap()));
+
+        let error = snapshots.build(1).unwrap_err();
+        assert!(is_reported_as_damaged(&state), "{part}: {error}");
+        assert_eq!(names(&dir.path().join("snapshots")).unwrap(), [""; 0]);
+    }
+}
+
+#[test]
+fn a_receiver_refuses_a_damaged_block_under_a_good_checksum() {
+    let (from, to) = (on_disk(), on_disk());
+    apply(&*from.state, 5);
+    let snapshot = from.snapshots.build(1).unwrap();
+    let folder = snapshot.folder().unwrap();
+    let manifest = certify_damage(folder);
+
+    let mut incoming = to.snapshots.receive(manifest.clone()).unwrap();
+    for (number, file) in manifest.files.iter().enumerate() {
+        incoming.write(number, 0, &fs::read(folder.join(&file.name)).unwrap()).unwrap();
+    }
+    let error = incoming.finish().unwrap_err();
+    assert!(matches!(error, SnapshotError::Damaged { .. }), "{error}");
+
+    // Only the damaged file must come again.
+    let mut expected = Vec::from_iter(manifest.files.iter().map(|file| file.size));
+    expected[first_table(&manifest)] = 0;
+    assert_eq!(to.snapshots.receive(manifest).unwrap().held(), expected);
+}
+
+#[test]
+fn a_damaged_block_under_a_good_checksum_is_not_sent_and_is_traced_to_the_state() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, snapshots) = open(dir.path());
+    apply(&*state, 5);
+    snapshots.build(1).unwrap();
+    drop((state, snapshots));
+    let manifest = certify_damage(&dir.path().join("snapshots/snap-5-3-2"));
+
+    let (state, snapshots) = open(dir.path());
+    let error = snapshots.newest().unwrap().read(first_table(&manifest), 0).unwrap_err();
+    assert!(matches!(error, SnapshotError::Damaged { .. }), "{error}");
+    let error = snapshots.build(2).unwrap_err();
+    assert!(is_reported_as_damaged(&state), "{error}");
+}
+
+#[test]
+fn a_damaged_snapshot_beside_a_sound_state_is_not_sent_and_is_built_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, snapshots) = open(dir.path());
+    apply(&*state, 5);
+    let damaged = snapshots.build(1).unwrap();
+    let files = &damaged.manifest().files;
+    let own = files.iter().position(|file| file.name.starts_with("MANIFEST-")).unwrap();
+    rot(&damaged.folder().unwrap().join(&files[own].name));
+    let error = damaged.read(own, 0).unwrap_err();
+    assert!(matches!(error, SnapshotError::Damaged { .. }), "{error}");
+
+    let next = snapshots.build(2).unwrap();
+    assert_eq!((next.manifest().last, next.manifest().created_us), (at(5), 2));
+    next.verify().unwrap();
+    assert_eq!(*state.failure().borrow(), None);
 }
 
 #[test]
