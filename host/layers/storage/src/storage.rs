@@ -21,11 +21,13 @@
 
 pub mod directory;
 mod disk_error;
+pub mod file_check;
 mod folder;
 mod lack_of_room;
 pub mod log;
 mod record;
 mod rocks_options;
+pub mod scrub;
 pub mod snapshots;
 pub mod space;
 pub mod state;

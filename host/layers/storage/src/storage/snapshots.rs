@@ -15,8 +15,9 @@
 //! - The manifest of a snapshot describes its state and lists its files. It is computed from these
 //!   files, because the state of the frontend may be newer by then.
 //! - A snapshot is used only if it is complete, durable and not newer than the state.
-//! - Each received file is compared with the manifest. An interrupted transfer resumes, even after
-//!   a restart.
+//! - A table file must pass [its own checksums](super::file_check) before a manifest lists it,
+//!   before it is sent, and after it was received. Each file is also compared with the manifest.
+//! - An interrupted transfer resumes, even after a restart.
 //! - Installing is atomic: after a crash either the old state or the new one is in force.
 //!
 //! Unless [`Snapshots::blocks`] returns false, calls wait for the disk and must not come from an
@@ -38,9 +39,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 pub use directory::{DirectorySnapshots, Stored, create_state, stored};
 pub use error::SnapshotError;
+pub(super) use files::describe;
 pub use manifest::{FILES_MAX, Manifest, SnapshotFile, StateMark};
 pub use memory::MemorySnapshots;
 
+use super::{DiskError, StateDirectories};
 use crate::types::{View, ViewError};
 
 /// Maximum number of bytes that one read of a snapshot returns.
@@ -60,10 +63,11 @@ pub trait StoredSnapshot: Debug + Send + Sync + 'static {
     fn manifest(&self) -> &Manifest;
 
     /// Reads file number `file` of the manifest from byte `offset` on. Returns at most
-    /// [`CHUNK_BYTES_MAX`] bytes, and no bytes only at the end of the file.
+    /// [`CHUNK_BYTES_MAX`] bytes, and no bytes only at the end of the file. A file on a disk is
+    /// [verified](Self::verify_file) before its first byte is returned.
     ///
     /// # Errors
-    /// When the manifest has no such file, the file is too short, or the disk cannot be read.
+    /// When the manifest has no such file, the file is damaged, or the disk cannot be read.
     fn read(&self, file: usize, offset: u64) -> Result<Bytes, SnapshotError>;
 
     /// Returns the folder of the files, or `None` if the snapshot is in memory.
@@ -74,11 +78,25 @@ pub trait StoredSnapshot: Debug + Send + Sync + 'static {
         0
     }
 
-    /// Reads all files again and compares them with the manifest.
+    /// Reads all files again, compares them with the manifest, and checks their own checksums.
     ///
     /// # Errors
     /// [`SnapshotError::Damaged`] names the file that differs.
     fn verify(&self) -> Result<(), SnapshotError>;
+
+    /// Does that for file number `file` of the manifest.
+    ///
+    /// # Errors
+    /// As [`verify`](Self::verify).
+    fn verify_file(&self, _file: usize) -> Result<(), SnapshotError> {
+        self.verify()
+    }
+
+    /// Returns the first damage that a read or a check has found. Such a snapshot must not be used,
+    /// and [`Snapshots::build`] replaces it.
+    fn damage(&self) -> Option<&DiskError> {
+        None
+    }
 }
 
 /// A snapshot that is being received. Dropping this value keeps the received bytes, and a later
@@ -100,7 +118,8 @@ pub trait Incoming: Debug + Send + 'static {
     /// is dropped, no other snapshot can be received, because that would delete its files.
     ///
     /// # Errors
-    /// When a file is not complete, or the disk fails.
+    /// When a file is not complete, or the disk fails. Also when a file is damaged although it
+    /// matches the manifest; it must then be sent again.
     fn finish(self: Box<Self>) -> Result<Arc<dyn StoredSnapshot>, SnapshotError>;
 }
 
@@ -109,9 +128,14 @@ pub trait Snapshots: Send + Sync + 'static {
     /// Returns whether calls may wait for a disk. If so, they must not run on an async thread.
     fn blocks(&self) -> bool;
 
+    /// Returns the state that the snapshots belong to, if it is on a disk.
+    fn state_on_disk(&self) -> Option<Arc<StateDirectories>> {
+        None
+    }
+
     /// Builds a durable snapshot of the current state while commits go on. Returns the newest
-    /// snapshot if nothing was applied since, unless a new one frees disk space. `created_us` is
-    /// the current time in microseconds since 1970.
+    /// snapshot if nothing was applied since, unless it is damaged or a new one frees disk space.
+    /// `created_us` is the current time in microseconds since 1970.
     ///
     /// # Errors
     /// When another snapshot is being built, no entry was ever applied, or the disk fails. Also

@@ -5,10 +5,12 @@
 //! disk, [`SimLogDevice`](super::SimLogDevice) in memory.
 
 use std::ops::{Range, RangeInclusive};
+use std::path::PathBuf;
 
 use bytes::Bytes;
 
-use crate::storage::DiskError;
+use super::Log;
+use crate::storage::{DiskError, StorageErrorKind};
 
 /// The name of a record that belongs to no entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -130,6 +132,30 @@ pub trait LogDevice: Send + Sync + 'static {
     /// # Errors
     /// When the write or the fsync fails.
     fn write_fence(&self, offset: u64, bytes: &[u8]) -> Result<(), DiskError>;
+
+    /// Returns the folder of the database and then its table files, if they are on a disk.
+    fn files(&self) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    /// Writes the records in the WAL from memory to a table file, if the disk has room. The WAL is
+    /// read only at a start, so its damage would stay hidden for as long as the log is idle.
+    fn retire_wal(&self) {}
+}
+
+impl Log {
+    pub(in crate::storage) fn device(&self) -> &dyn LogDevice {
+        &*self.hold.shared.device
+    }
+
+    /// Makes damage that was found outside of the log's own reads its [`failure`](Self::failure).
+    /// Ignores other errors.
+    pub(in crate::storage) fn report_damage(&self, error: &DiskError) {
+        if error.kind == StorageErrorKind::Damage {
+            self.state().unreadable.get_or_insert_with(|| error.clone().into());
+            self.hold.shared.announce();
+        }
+    }
 }
 
 /// Collects records until their total size reaches `bytes_max`.

@@ -28,6 +28,7 @@ use rocksdb::{
 use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
 use super::error::LogError;
 use crate::faults;
+use crate::storage::file_check::database_files;
 use crate::storage::lack_of_room::RoomMaker;
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};
@@ -293,6 +294,21 @@ impl LogDevice for RocksLogDevice {
                 .map_err(|e| self.fence_error(e))
         };
         self.room_maker.repeat(write(), write)
+    }
+
+    fn files(&self) -> Vec<PathBuf> {
+        self.db().map(|db| database_files(&db)).unwrap_or_default()
+    }
+
+    fn retire_wal(&self) {
+        // RocksDB refuses all writes after a flush has filled the disk.
+        let room = Space::new(&self.path, Watermarks::default()).check();
+        if room.is_ok_and(|room| room.free_bytes > 2 * self.write_buffer_bytes as u64)
+            && let Ok(db) = self.db()
+        {
+            // After a failure the next write fails too, and reports it.
+            let _ = db.flush();
+        }
     }
 }
 

@@ -15,9 +15,10 @@
 //! because a new snapshot can be built from the state.
 //!
 //! Snapshots share table files with the state and with each other. The checksum of a table file is
-//! computed for the first snapshot that contains it, and later manifests copy the checksum. If the
-//! file is damaged later, the checksum does not match, and no other frontend accepts the file. Each
-//! new snapshot also reads a few old files again, to find such damage.
+//! computed for the first snapshot that contains it, if the file passes its own checksums, and
+//! later manifests copy the checksum. If the file is damaged later, the checksum does not match,
+//! and the file is not sent. Each new snapshot also reads a few old files again, to find such
+//! damage before the log is purged.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -37,7 +38,7 @@ use crate::faults::crash_point;
 use crate::storage::folder::{TEMPORARY, discard, names, remove};
 use crate::storage::space::{Space, Watermarks};
 use crate::storage::state::{RocksState, RocksStateOptions, StateDirectories, StateStore};
-use crate::storage::sync_directory;
+use crate::storage::{DiskError, StorageErrorKind, sync_directory};
 use crate::types::{LogId, Lsn};
 
 const SNAPSHOT: &str = "snap-";
@@ -190,16 +191,27 @@ impl DirectorySnapshots {
     /// behind its snapshot.
     fn checkpoint(&self, folder: &Path, created_us: u64) -> Result<Manifest, SnapshotError> {
         self.state.with_current(|state| {
+            let applied = (self.mark)(&*state.view())?.last;
             // Flushes most of the data first, so that little is left to flush for the checkpoint.
             state.flush()?;
             crash_point("snapshot-flushed");
             state.checkpoint(folder)?;
             crash_point("snapshot-checkpointed");
+
             let mark = {
-                let copy = RocksState::open_read_only(folder, LOOK)?;
-                (self.mark)(&*copy.view())?
+                let copy = RocksState::open_read_only(folder, LOOK);
+                let copy = copy.map_err(|error| checkpoint_failed(state, error.0))?;
+                (self.mark)(&*copy.view())
             };
-            let manifest = Manifest::new(mark, created_us, self.describe_all(folder, state)?)?;
+            // If damage has kept the mark from being read, this reports it to the state.
+            let files = self.describe_all(folder, state)?;
+            let mark = mark?;
+            // RocksDB takes some damage of its list for the torn end that a crash leaves.
+            if mark.last < applied {
+                return Err(state.damaged("the list of its table files ends too early").into());
+            }
+
+            let manifest = Manifest::new(mark, created_us, files)?;
             write_manifest(folder, &manifest).map_err(|error| self.failed(&error))?;
             crash_point("snapshot-described");
             Ok(manifest)
@@ -212,7 +224,7 @@ impl DirectorySnapshots {
     /// snapshot.
     ///
     /// # Errors
-    /// When the disk fails, or an old table file has changed. The frontend must then stop.
+    /// When the disk fails, or a table file is damaged. The state then reports the damage too.
     fn describe_all(
         &self,
         folder: &Path,
@@ -233,7 +245,8 @@ impl DirectorySnapshots {
                 continue;
             }
             let rate = if known.is_some() { REREAD_BYTES_PER_SECOND } else { u64::MAX };
-            let found = describe(folder, &name, rate).map_err(failed)?;
+            let found = describe(&folder.join(&name), rate, &self.path);
+            let found = found.map_err(|error| checkpoint_failed(state, error))?;
             if known.is_some_and(|known| *known != found) {
                 let reason = format!("the content of the table file {name} has changed");
                 return Err(state.damaged(&reason).into());
@@ -263,15 +276,26 @@ impl DirectorySnapshots {
     }
 }
 
+/// Converts an error of a file in a checkpoint. Damage of such a file is damage of the state.
+fn checkpoint_failed(state: &RocksState, error: DiskError) -> SnapshotError {
+    if error.kind == StorageErrorKind::Damage {
+        return state.damaged(&error.finding()).into();
+    }
+    error.into()
+}
+
 /// Returns the files of `newest` that are the same files in the folder of a new snapshot, by name:
-/// table files, which both share by hard links with the state.
+/// table files, which both share by hard links with the state. Leaves out a file that is known to
+/// be damaged, so that it is checked like a new one.
 fn shared_tables(newest: &Files, folder: &Path) -> BTreeMap<String, SnapshotFile> {
     let id = |path: PathBuf| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
     let is_shared = |file: &&SnapshotFile| {
         let old = id(newest.path().join(&file.name));
         file.name.ends_with(SHARED) && old.is_some() && old == id(folder.join(&file.name))
     };
-    let shared = newest.manifest.files.iter().filter(is_shared);
+    let damaged = newest.damage().map(|damage| Path::new(&damage.path));
+    let is_trusted = |file: &&SnapshotFile| damaged.is_none_or(|path| !path.ends_with(&file.name));
+    let shared = newest.manifest.files.iter().filter(is_shared).filter(is_trusted);
     shared.map(|file| (file.name.clone(), file.clone())).collect()
 }
 
@@ -415,12 +439,17 @@ impl Snapshots for DirectorySnapshots {
         true
     }
 
+    fn state_on_disk(&self) -> Option<Arc<StateDirectories>> {
+        Some(Arc::clone(&self.state))
+    }
+
     fn build(&self, created_us: u64) -> Result<Arc<dyn StoredSnapshot>, SnapshotError> {
         let _turn = ExclusiveUse::take(&self.building).ok_or(SnapshotError::Busy("being built"))?;
         let applied = (self.mark)(&*self.state.view())?.last.ok_or(SnapshotError::Empty)?;
         self.remove_obsolete_transfers(&applied)?;
         if let Some(newest) = self.newest()
             && newest.manifest().last == applied
+            && newest.damage().is_none()
             && newest.outdated_bytes() < OUTDATED_BYTES_MIN
         {
             return Ok(newest);

@@ -24,8 +24,8 @@ pub enum SnapshotError {
     Disk(#[from] DiskError),
     /// Stored or received data is missing or differs from what was written.
     #[error(
-        "the snapshot in {path} is damaged and cannot be used: {reason}. Take a new one with ALTER \
-         SYSTEM CREATE IMAGE, on this frontend or on the frontend that sent it"
+        "the snapshot in {path} is damaged and cannot be used: {reason}. Its frontend replaces it \
+         while it runs; try again after that"
     )]
     Damaged {
         /// Path of the file or folder.
@@ -79,6 +79,14 @@ impl SnapshotError {
 
     pub(super) fn from_io(path: &Path, error: &io::Error) -> Self {
         Self::Disk(DiskError::from_io(path, error))
+    }
+
+    /// Converts an error of one of a snapshot's files.
+    pub fn of_file(error: DiskError) -> Self {
+        match error.kind {
+            StorageErrorKind::Damage => Self::Damaged { path: error.path, reason: error.reason },
+            StorageErrorKind::Disk | StorageErrorKind::Full => Self::Disk(error),
+        }
     }
 
     pub(super) fn damaged(path: &Path, reason: impl Into<String>) -> Self {

@@ -193,6 +193,15 @@ impl Incoming for IncomingFiles {
         sync_directory(&self.path).map_err(|error| failed(&self.path, error))?;
         crash_point("receive-finished");
         let Self { path, manifest, turn, .. } = *self;
-        Ok(Files::new(path, manifest, Some(turn)))
+        let received = Files::new(path, manifest, Some(turn));
+
+        // A manifest of release 0.6.0 may have the checksum of a file that was damaged already.
+        let verified = received.verify();
+        if let Some(damage) = received.damage() {
+            let path = Path::new(&damage.path);
+            remove(path).map_err(|error| failed(path, error))?;
+        }
+        verified?;
+        Ok(received)
     }
 }

@@ -371,7 +371,7 @@ fn verify_names_the_file_that_changed() {
             let error = snapshot.verify().unwrap_err();
             let text = error.to_string();
             assert!(matches!(error, SnapshotError::Damaged { .. }), "{name}: {text}");
-            assert!(text.contains(&name) && text.contains("CREATE IMAGE"), "{text}");
+            assert!(text.contains(&name) && text.contains("replaces it"), "{text}");
         }
         replace(&whole);
     }
