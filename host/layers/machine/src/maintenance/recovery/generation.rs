@@ -12,6 +12,7 @@
 //! 4. The log is marked as committed up to the command.
 //! 5. Both entries are applied, and the state is flushed.
 //! 6. Snapshots of the old generation are removed, because frontends of the new one refuse them.
+//!    A snapshot of the new one is taken.
 //! 7. A vote of the new frontend for itself is stored, one term higher and not yet confirmed by a
 //!    majority. With it the frontend starts as a follower without a leader, and then elects itself.
 //! 8. The new identity is written. From now on the directory belongs to the new generation.
@@ -32,12 +33,14 @@ use quorate_wire::Codec;
 use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::recovery::survey::DirectoryAtRest;
 use crate::maintenance::thread::run_on_apply_thread;
-use crate::state_machine::{Applier, Machine, is_address};
-use crate::storage::{Identity, Log, Note, Notes, StateStore, discard};
+use crate::state_machine::{Applier, Machine, is_address, read_mark};
+use crate::storage::{
+    DirectorySnapshots, Identity, Log, Note, Notes, Snapshots, StateStore, discard,
+};
 use crate::types::{
     Action, Batch, BatchHeader, Caller, ClusterId, Command, Entry, EntryPayload, Frontend,
     FrontendKind, Generation, HostCommand, LeaderId, LogId, Lsn, Membership, NodeId, Outcome, Peer,
-    RequestId, StateDigest, Vote,
+    RequestId, StateDigest, Vote, wall_clock_us,
 };
 use crate::wasm::Fault;
 
@@ -92,6 +95,14 @@ pub(in crate::maintenance) fn begin(
     state.flush()?;
     // Frontends of the new generation refuse snapshots of the old one.
     remove_all(&directory.snapshots())?;
+    // Without a snapshot, a log that lacks its first entries can neither verify nor rebuild the
+    // state. But a failure must not cost the last copy of a cluster: its frontend tries again.
+    let built = DirectorySnapshots::open(&directory.snapshots(), state.clone(), read_mark, None)
+        .and_then(|snapshots| snapshots.build(wall_clock_us().cast_unsigned()));
+    if let Err(error) = built {
+        crate::logging::warn!("cannot take a snapshot: {error}");
+    }
+
     let vote = Vote {
         leader_id: LeaderId { term: log_term(&log) + 1, node_id: begun.identity.node },
         committed: false,
