@@ -207,13 +207,19 @@ impl Source {
         }
     }
 
-    /// Checks the backup, and passes its bytes to `copy`.
-    fn check(&self, transfers: &Transfers, copy: &mut dyn Write) -> Result<Checked, Exit> {
-        match self {
-            Self::Input => check_stream(&self.name(), std::io::stdin(), copy).map_err(failure),
-            Self::Backup(place) => transfers.check(place, copy).map_err(failure),
-            Self::Directory(_) => Err(no_backup(&self.name())),
-        }
+    /// Checks the backup, and passes its bytes to `copy`. With `scratch`, reads its rows too.
+    fn check(
+        &self,
+        transfers: &Transfers,
+        copy: &mut dyn Write,
+        scratch: Option<&Path>,
+    ) -> Result<Checked, Exit> {
+        let checked = match self {
+            Self::Input => check_stream(&self.name(), std::io::stdin(), copy, scratch),
+            Self::Backup(place) => transfers.check(place, copy, scratch),
+            Self::Directory(_) => return Err(no_backup(&self.name())),
+        };
+        checked.map_err(failure)
     }
 }
 
@@ -227,7 +233,8 @@ fn fetch(options: &mut RestoreOptions, transfers: &Transfers) -> Result<Option<F
     let source = Source::find(&options.file, transfers)?;
     let named = Place::parse(&options.file).map_err(failure)?;
     let check = |copy: &mut dyn Write| {
-        let Checked { manifest, .. } = source.check(transfers, copy)?;
+        // The restore reads the rows.
+        let Checked { manifest, .. } = source.check(transfers, copy, None)?;
         match source.chosen_in(&named) {
             Some(newest) => transfers.check_succession(&named, newest, &manifest).map_err(failure),
             None => Ok(()),
@@ -259,7 +266,7 @@ fn verify(path: &Path, transfers: &Transfers) -> Result<(), Exit> {
     if let Source::Directory(path) = &source {
         print(&[verify_directory(path).map_err(refusal)?])?;
     } else {
-        source.check(transfers, &mut std::io::sink())?;
+        source.check(transfers, &mut std::io::sink(), Some(&std::env::temp_dir()))?;
     }
     table::print(&format!("{} is intact", source.name()))?;
     if source.chosen_in(&Place::parse(path).map_err(failure)?).is_some() {
@@ -275,7 +282,8 @@ fn inspect(path: &Path, transfers: &Transfers) -> Result<(), Exit> {
     if let Source::Directory(path) = &source {
         return print(&[verify_directory(path).map_err(refusal)?]);
     }
-    for (name, value) in facts(&source.check(transfers, &mut std::io::sink())?) {
+    let checked = source.check(transfers, &mut std::io::sink(), Some(&std::env::temp_dir()))?;
+    for (name, value) in facts(&checked) {
         table::print(&format!("{name:<14} {value}"))?;
     }
     Ok(())

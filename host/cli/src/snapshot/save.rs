@@ -174,7 +174,7 @@ fn to_pipe(mut pipe: File, mut next: impl FnMut() -> NextPart) -> Result<Checked
     let cut = |error: std::io::Error| {
         TransferError::Failed(format!("the backup is incomplete: cannot write it: {error}"))
     };
-    let checked = check_parts("the backup", || {
+    let checked = check_parts("the backup", None, || {
         let part = next()?;
         pipe.write_all(part.as_deref().unwrap_or_default()).map_err(cut)?;
         Ok(part)

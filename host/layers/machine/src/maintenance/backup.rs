@@ -21,6 +21,7 @@ mod layout;
 mod names;
 mod read;
 mod save;
+mod spool;
 mod succession;
 #[cfg(test)]
 mod tests;

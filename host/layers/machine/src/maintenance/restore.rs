@@ -58,7 +58,9 @@ pub struct RestoreOptions {
 pub fn restore(
     options: &RestoreOptions,
 ) -> Result<(ArchiveManifest, StartedGeneration), MaintenanceError> {
-    let manifest = read_archive(&options.file)?;
+    // In a container, the volume of the data directory may be the only place that can be written.
+    let near = options.meta_dir.ancestors().find(|folder| folder.is_dir());
+    let manifest = read_archive(&options.file, near.unwrap_or(Path::new(".")))?;
     let (first, last) = (manifest.snapshot.last.index, manifest.last.index);
     let wanted = options.lsn.unwrap_or(last);
     if !(first..=last).contains(&wanted) {

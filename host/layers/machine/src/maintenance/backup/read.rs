@@ -12,8 +12,10 @@ use crate::maintenance::backup::layout::{
     ArchiveManifest, BLOCK_BYTES_MAX, Chunk, Kind, MAGIC, PREFIX_BYTES, SUFFIX_BYTES, Trailer,
     VERSION, checksum, unpack_entries,
 };
+use crate::maintenance::backup::spool::Spool;
 use crate::maintenance::error::MaintenanceError;
 use crate::storage::snapshots::Manifest;
+use crate::storage::{DiskError, StorageErrorKind};
 use crate::types::Entry;
 
 /// Size of the read buffer, in bytes.
@@ -62,6 +64,17 @@ pub enum ArchiveError {
         /// The error of the operating system.
         source: io::Error,
     },
+    /// The temporary copy of a table file cannot be written or read.
+    #[error(
+        "cannot check {path}: {cause}. `verify` and `inspect` use another directory if you set \
+         TMPDIR"
+    )]
+    Unchecked {
+        /// The backup file.
+        path: PathBuf,
+        /// The failure of the copy.
+        cause: DiskError,
+    },
 }
 
 /// A part of a backup whose block checksum is correct.
@@ -100,16 +113,18 @@ const PRESENT: Layout = Layout {
     entries: unpack_entries,
 };
 
-/// Reads a whole backup and checks it.
+/// Reads a whole backup and checks it, and every row of its state. That needs room for one table
+/// file in the folder `scratch`.
 ///
 /// # Errors
 /// If the file cannot be read, is not a backup or is damaged.
-pub fn read_archive(path: &Path) -> Result<ArchiveManifest, MaintenanceError> {
-    walk(path, |_| Ok(()))
+pub fn read_archive(path: &Path, scratch: &Path) -> Result<ArchiveManifest, MaintenanceError> {
+    let unreadable = |source| ArchiveError::Unreadable { path: path.to_owned(), source };
+    Ok(read_from(path, &mut File::open(path).map_err(unreadable)?, Some(scratch))?)
 }
 
-/// Reads a whole backup, checks it, and passes its parts to `each` in order. Damage after a part is
-/// found only later, so the parts can be relied on only if this function succeeds.
+/// Reads a whole backup, checks its checksums, and passes its parts to `each` in order. Damage
+/// after a part is found only later, so the parts can be relied on only if this function succeeds.
 pub fn walk(
     path: &Path,
     each: impl FnMut(Part<'_>) -> Result<(), MaintenanceError>,
@@ -124,18 +139,24 @@ pub fn walk_in<E: From<ArchiveError>>(
     each: impl FnMut(Part<'_>) -> Result<(), E>,
 ) -> Result<ArchiveManifest, E> {
     let unreadable = |source| ArchiveError::Unreadable { path: path.to_owned(), source };
-    walk_from(layout, path, &mut File::open(path).map_err(unreadable)?, each)
+    walk_from(layout, path, &mut File::open(path).map_err(unreadable)?, None, each)
 }
 
-/// Does the same as [`read_archive`] for a stream. `name` is for messages.
-pub fn read_from(name: &Path, source: &mut dyn Read) -> Result<ArchiveManifest, ArchiveError> {
-    walk_from(&PRESENT, name, source, |_| Ok(()))
+/// Does the same as [`read_archive`] for a stream. `name` is for messages. Without `scratch`, the
+/// rows are not read. That suffices while a backup is saved, because its frontend reads them.
+pub fn read_from(
+    name: &Path,
+    source: &mut dyn Read,
+    scratch: Option<&Path>,
+) -> Result<ArchiveManifest, ArchiveError> {
+    walk_from(&PRESENT, name, source, scratch, |_| Ok(()))
 }
 
 fn walk_from<E: From<ArchiveError>>(
     layout: &Layout,
     path: &Path,
     source: &mut dyn Read,
+    scratch: Option<&Path>,
     mut each: impl FnMut(Part<'_>) -> Result<(), E>,
 ) -> Result<ArchiveManifest, E> {
     let mut blocks = Blocks::open(path, source)?;
@@ -156,6 +177,7 @@ fn walk_from<E: From<ArchiveError>>(
     let mut files = Files { manifest: &manifest, file: 0, offset: 0, hasher: Hasher::new() };
     let mut next = manifest.snapshot.last.index + 1;
     files.skip_empty().map_err(|reason| blocks.damaged(reason))?;
+    let spool = scratch.map(Spool::new).transpose().map_err(|error| blocks.spool_failed(error))?;
     loop {
         // Take the totals before the next block is read: the trailer does not count itself.
         let total = blocks.total();
@@ -165,6 +187,10 @@ fn walk_from<E: From<ArchiveError>>(
             Kind::Chunk => {
                 let chunk = (layout.chunk)(&payload).map_err(|error| blocks.damaged(error))?;
                 let file = files.add(&chunk).map_err(|reason| blocks.damaged(reason))?;
+                if let Some(spool) = &spool {
+                    let added = spool.add(&manifest.snapshot.files[file], &chunk);
+                    added.map_err(|error| blocks.spool_failed(error))?;
+                }
                 each(Part::Chunk { file, bytes: &chunk.bytes })?;
             }
             Kind::Entries => {
@@ -192,6 +218,9 @@ fn walk_from<E: From<ArchiveError>>(
                 let trailer = Trailer::unpack(&payload).map_err(|error| blocks.damaged(error))?;
                 if trailer != total {
                     return Err(blocks.damaged("the total checksum does not match").into());
+                }
+                if let Some(spool) = &spool {
+                    spool.finish().map_err(|error| blocks.spool_failed(error))?;
                 }
                 blocks.end()?;
                 return Ok(manifest);
@@ -298,6 +327,13 @@ impl<'a> Blocks<'a> {
             Ok(_) => Err(self.damaged("nothing may follow")),
             Err(source) => Err(ArchiveError::Unreadable { path: self.path.clone(), source }),
         }
+    }
+
+    fn spool_failed(&self, cause: DiskError) -> ArchiveError {
+        if cause.kind == StorageErrorKind::Damage {
+            return self.damaged(cause.finding());
+        }
+        ArchiveError::Unchecked { path: self.path.clone(), cause }
     }
 
     fn damaged(&self, reason: impl ToString) -> ArchiveError {

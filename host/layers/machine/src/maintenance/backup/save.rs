@@ -47,9 +47,9 @@ impl Backups {
         Self { snapshots, machine, log, frontend, version, turns }
     }
 
-    /// Returns whether there is a snapshot, which a backup needs.
+    /// Returns whether there is a snapshot without known damage, which a backup needs.
     pub fn can_begin(&self) -> bool {
-        self.snapshots.newest().is_some()
+        self.snapshots.newest().is_some_and(|newest| newest.damage().is_none())
     }
 
     /// Begins a backup from the newest snapshot to the last applied entry. `now_us` is the wall

@@ -106,20 +106,25 @@ fn cannot(verb: &str, place: impl Display, error: impl Display) -> TransferError
     TransferError::Failed(format!("cannot {verb} {place}: {error}"))
 }
 
-/// Checks the backup whose parts `next` returns. `name` is for messages.
+/// Checks the backup whose parts `next` returns. `name` is for messages. With a folder `scratch`,
+/// which needs room for one table file, also reads every row of the state.
 ///
 /// # Errors
 /// The error of `next`, or the first damage.
-pub fn check_parts(name: &str, next: impl FnMut() -> NextPart) -> Result<Checked, TransferError> {
+pub fn check_parts(
+    name: &str,
+    scratch: Option<&Path>,
+    next: impl FnMut() -> NextPart,
+) -> Result<Checked, TransferError> {
     let mut parts = Parts { next, rest: Bytes::new(), bytes: 0, failure: None };
-    let read = read_from(Path::new(name), &mut parts);
+    let read = read_from(Path::new(name), &mut parts, scratch);
     match parts.failure {
         Some(failure) => Err(failure),
         None => Ok(Checked { manifest: read?, bytes: parts.bytes }),
     }
 }
 
-/// Checks the backup in a file or a pipe, and passes its bytes to `copy`.
+/// Checks the backup in a file or a pipe as [`check_parts`] does, and passes its bytes to `copy`.
 ///
 /// # Errors
 /// If the backup cannot be read or copied, or is damaged.
@@ -127,8 +132,9 @@ pub fn check_stream(
     name: &str,
     mut source: impl Read,
     copy: &mut dyn Write,
+    scratch: Option<&Path>,
 ) -> Result<Checked, TransferError> {
-    check_parts(name, || {
+    check_parts(name, scratch, || {
         let mut part = Vec::with_capacity(READ_BYTES);
         let read = source.by_ref().take(READ_BYTES as u64).read_to_end(&mut part);
         read.map_err(|source| ArchiveError::Unreadable { path: name.into(), source })?;
@@ -230,7 +236,7 @@ impl Transfers {
     ) -> Result<Checked, TransferError> {
         let failed = |error| cannot("write", location, error);
         let mut upload = self.runtime.block_on(self.stores.upload(location)).map_err(failed)?;
-        let sent = check_parts(location.as_str(), || {
+        let sent = check_parts(location.as_str(), None, || {
             let part = next()?;
             if let Some(part) = &part {
                 self.runtime.block_on(upload.write(part)).map_err(failed)?;
@@ -243,25 +249,32 @@ impl Transfers {
         }
         finished?;
         let place = Place::Bucket(location.clone());
-        let stored = self.check(&place, &mut io::sink());
+        let stored = self.check(&place, &mut io::sink(), None);
         if let Err(TransferError::Archive(_)) = &stored {
             self.delete(&place)?;
         }
         stored
     }
 
-    /// Checks the backup at a place, and passes its bytes to `copy`.
+    /// Checks the backup at a place as [`check_parts`] does, and passes its bytes to `copy`.
     ///
     /// # Errors
     /// If the backup cannot be read or copied, or is damaged.
-    pub fn check(&self, place: &Place, copy: &mut dyn Write) -> Result<Checked, TransferError> {
+    pub fn check(
+        &self,
+        place: &Place,
+        copy: &mut dyn Write,
+        scratch: Option<&Path>,
+    ) -> Result<Checked, TransferError> {
         let location = match place {
-            Place::Disk(path) => return check_stream(&place.to_string(), open(path)?, copy),
+            Place::Disk(path) => {
+                return check_stream(&place.to_string(), open(path)?, copy, scratch);
+            }
             Place::Bucket(location) => location,
         };
         let missing = || TransferError::Unsuitable(format!("{location} does not exist"));
         let (size, mut offset) = (self.length(location)?.ok_or_else(missing)?, 0);
-        check_parts(location.as_str(), || {
+        check_parts(location.as_str(), scratch, || {
             self.go_on()?;
             if offset == size {
                 return Ok(None);
@@ -435,7 +448,7 @@ fn save_on_disk(path: &Path, mut next: impl FnMut() -> NextPart) -> Result<Check
     }
     file.sync_all().map_err(failed)?;
     drop(file);
-    let checked = check_stream(&name, open(unfinished.path())?, &mut io::sink())?;
+    let checked = check_stream(&name, open(unfinished.path())?, &mut io::sink(), None)?;
     unfinished.finish(path).map_err(failed)?;
     sync_parent(path).map_err(failed)?;
     Ok(checked)

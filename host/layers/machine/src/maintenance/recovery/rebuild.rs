@@ -184,7 +184,7 @@ fn from_backup(
     file: &Path,
     quarantine: Option<(&Quarantine, LogId)>,
 ) -> Result<Rebuilt, MaintenanceError> {
-    let manifest = read_archive(file)?;
+    let manifest = read_archive(file, path)?;
     let unfit = |reason: String| MaintenanceError::Unfit {
         file: file.to_owned(),
         path: path.to_owned(),
