@@ -64,6 +64,7 @@ impl SnapshotKeeper {
                 continue;
             }
             if self.is_due(age + last_taken.elapsed(), &mut settled)
+                || self.replaces_damaged()
                 || (futile_snapshots < FUTILE_SNAPSHOTS_MAX && self.frees_room().await)
             {
                 match self.cluster.node().take_snapshot().await {
@@ -111,6 +112,14 @@ impl SnapshotKeeper {
 
     fn is_tight(&self) -> bool {
         *self.is_tight.borrow()
+    }
+
+    /// Returns whether a snapshot is due because the newest one is damaged. That needs no new
+    /// entry. If the state has the same damage, the attempt reports it.
+    fn replaces_damaged(&self) -> bool {
+        let newest = self.cluster.node().snapshots().newest();
+        newest.is_some_and(|newest| newest.damage().is_some())
+            && self.may_keep(self.cluster.machine().lsn())
     }
 
     /// Returns whether a snapshot is due because the newest one keeps files that the state has

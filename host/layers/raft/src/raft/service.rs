@@ -388,7 +388,7 @@ impl Peer for Service {
         &self,
         request: Request<Streaming<SnapshotPart>>,
     ) -> Result<Response<Self::InstallSnapshotStream>, Status> {
-        self.route.check(request.metadata())?;
+        let sender = self.route.check(request.metadata())?;
         let arrivals = Arrivals::of(&request);
         let counted = arrivals.clone();
         let paces = Arc::clone(&self.lease.paces);
@@ -396,7 +396,7 @@ impl Peer for Service {
         let messages = request
             .into_inner()
             .inspect(move |_| paces.note_message(counted.take_message(MEASURED_BYTES_MIN)));
-        let replies = self.receiver.serve(messages.boxed());
+        let replies = self.receiver.serve(sender, messages.boxed());
         let replies = arrivals.among(replies, self.lease.paces.inflow.clone());
         Ok(release_0_6::snapshot_replies_out(replies.boxed()))
     }

@@ -1,5 +1,6 @@
 //! Takes snapshots of this frontend's state, and purges the log entries that they contain.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use tokio::time::{Instant, interval, sleep, timeout};
 
 use super::Node;
 use crate::raft::snapshot::{Needs, blocking};
-use crate::storage::SnapshotError;
+use crate::storage::{SnapshotError, Snapshots};
 use crate::types::{Lsn, NodeId};
 
 /// Longest wait for the end of another snapshot that is being built.
@@ -85,8 +86,30 @@ impl Node {
 
     /// Describes a snapshot that this frontend has failed to receive, unless it has got on since.
     pub fn snapshot_failure(&self) -> Option<String> {
-        let reason = self.service.receiver.failure()?;
+        let reason = self.service.receiver.failure()?.reason;
         Some(format!("it cannot receive a snapshot: {reason}"))
+    }
+
+    /// Returns the frontends whose snapshots this one knows to be damaged, with a description:
+    /// itself, and the sender of a snapshot that it has refused.
+    pub fn damaged_snapshots(&self) -> Vec<(NodeId, String)> {
+        let mut found = Vec::new();
+        if let Some(newest) = self.snapshots.newest()
+            && let Some(damage) = newest.damage()
+        {
+            found.push((self.id, format!("it is replacing its snapshot, because {damage}")));
+        }
+        if let Some(failure) = self.service.receiver.failure()
+            && let Some(sender) = failure.damaged_sender
+        {
+            found.push((sender, format!("it has sent a damaged snapshot to frontend {}", self.id)));
+        }
+        found
+    }
+
+    /// Returns the snapshots of this frontend.
+    pub fn snapshots(&self) -> &Arc<dyn Snapshots> {
+        &self.snapshots
     }
 
     /// Returns, on a leader, the members that entries or a snapshot have last failed to reach.

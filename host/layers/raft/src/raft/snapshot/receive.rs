@@ -29,7 +29,7 @@ use crate::raft::terms::TermLimit;
 use crate::raft::{Raft, wire};
 use crate::storage::SnapshotError;
 use crate::storage::snapshots::{Incoming, Manifest, Snapshots};
-use crate::types::{ClusterId, Generation, LogId, Vote};
+use crate::types::{ClusterId, Generation, LogId, NodeId, Vote};
 
 /// Longest wait until the cancelled transfer has ended.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -55,7 +55,15 @@ pub(in crate::raft) struct Receiver {
     /// Bytes held and total bytes of the running transfer.
     progress: Mutex<Option<(u64, u64)>>,
     /// The error of the last transfer that has failed, and the last applied entry at that time.
-    failure: Mutex<Option<(String, Option<LogId>)>>,
+    failure: Mutex<Option<(TransferFailure, Option<LogId>)>>,
+}
+
+/// The end of a transfer that has failed.
+#[derive(Clone)]
+pub(in crate::raft) struct TransferFailure {
+    pub reason: String,
+    /// The sender, if its files were damaged.
+    pub damaged_sender: Option<NodeId>,
 }
 
 /// The messages of a sender.
@@ -96,25 +104,35 @@ impl Receiver {
     }
 
     /// Returns why a transfer has failed, unless this frontend has applied anything since.
-    pub fn failure(&self) -> Option<String> {
-        let (reason, applied) = self.failure.lock().clone()?;
-        (applied == *self.applying.applied.borrow()).then_some(reason)
+    pub fn failure(&self) -> Option<TransferFailure> {
+        let (failure, applied) = self.failure.lock().clone()?;
+        (applied == *self.applying.applied.borrow()).then_some(failure)
     }
 
     /// Serves a transfer. Cancels the previous one if the new one is accepted.
-    pub fn serve(self: &Arc<Self>, parts: Parts) -> Replies {
+    pub fn serve(self: &Arc<Self>, sender: NodeId, parts: Parts) -> Replies {
         let (replies, queue) = mpsc::channel(REPLIES_QUEUED_MAX);
         let receiver = Arc::clone(self);
         tokio::spawn(async move {
             let received = receiver.receive(parts, &replies).await;
-            let reply = received
+            let mut reply = received
                 .map(|vote| SnapshotReply { reply: Some(Reply::Vote(wire::vote_out(&vote))) });
-            if let Err(status) = &reply {
-                crate::logging::warn!(%status, "cannot receive a snapshot");
+            if let Err(status) = &mut reply {
+                crate::logging::warn!(%sender, %status, "cannot receive a snapshot");
+                let mut damaged_sender = None;
+                if status.code() == Code::DataLoss {
+                    // The paths in the error are those of this frontend, whose disk is good.
+                    let reason = format!("frontend {sender} has sent a damaged one");
+                    *status = Status::failed_precondition(reason);
+                    damaged_sender = Some(sender);
+                }
+
                 // A transfer that gives way to a newer one has not failed.
                 if status.code() != Code::Aborted {
                     let applied = *receiver.applying.applied.borrow();
-                    *receiver.failure.lock() = Some((status.message().to_owned(), applied));
+                    let reason = status.message().to_owned();
+                    let failure = TransferFailure { reason, damaged_sender };
+                    *receiver.failure.lock() = Some((failure, applied));
                 }
             }
             // If the stream is closed, the sender learns the vote from a later message.
@@ -323,6 +341,7 @@ async fn next(parts: &mut Parts) -> Result<Option<Part>, Status> {
 fn refused(error: SnapshotError) -> Status {
     match error {
         SnapshotError::Busy(_) => Status::unavailable(error.to_string()),
+        SnapshotError::Damaged { path, reason } => Status::data_loss(format!("{path}: {reason}")),
         _ => Status::failed_precondition(error.to_string()),
     }
 }

@@ -113,7 +113,7 @@ impl Transfer {
 
 /// Sends a snapshot. Returns the receiver's vote. If it is higher than `vote`, the receiver has
 /// refused the snapshot. If not, the receiver has applied all entries of the snapshot. Fails at
-/// once if [`TRANSFERS_MAX`] snapshots are being sent already.
+/// once if the snapshot is known to be damaged, or [`TRANSFERS_MAX`] are being sent already.
 pub(in crate::raft) async fn send(
     remote: &Remote,
     transfer: &Transfer,
@@ -121,6 +121,10 @@ pub(in crate::raft) async fn send(
     snapshot: Handle,
     cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
 ) -> Result<Response, Error> {
+    if snapshot.damage().is_some() {
+        let reason = "the sender's snapshot is damaged, and the sender is replacing it";
+        return Err(Error::Unreachable(Unreachable::from_string(reason)));
+    }
     let Ok(_turn) = transfer.turns.try_acquire() else {
         let reason = format!("{TRANSFERS_MAX} snapshots are being sent already");
         return Err(Error::Unreachable(Unreachable::from_string(reason)));
@@ -201,7 +205,7 @@ impl Sending<'_> {
             while offset < file.size {
                 let (source, from) = (Arc::clone(snapshot), offset);
                 let chunk = blocking(&transfer.snapshots, move |_| source.read(number, from)).await;
-                // A damaged snapshot does not affect the state, and another snapshot can be taken.
+                // The snapshot remembers its damage, and `server/snapshots.rs` takes another one.
                 let mut chunk = chunk.map_err(|error| {
                     crate::logging::error!("cannot send a snapshot: {error}");
                     transfer.holds.note_end(self.remote.node, false);
