@@ -21,6 +21,7 @@ use super::engine::remove_artefacts;
 use super::handover::{watch_address, watch_backlog};
 use super::reclaim::Reclaimer;
 use super::rejections::log_rejections;
+use super::scrub::Scrubber;
 use super::slow::watch_pace;
 use super::snapshots::SnapshotKeeper;
 use super::space::{DiskSpace, watch_space};
@@ -113,6 +114,9 @@ impl Tasks {
         tasks.add_loop("jobs", run_jobs(cluster.clone()));
         tasks.add_loop("purge", purge(cluster.clone()));
         tasks.add_loop("schedule", run_schedule(cluster.clone()));
+        if let Some(scrubber) = Scrubber::new(&health, &log, &parts.runtime) {
+            tasks.add_loop("scrub", scrubber.run());
+        }
         tasks.add_loop("artefacts", remove_artefacts(cluster.clone(), parts.runtime));
         tasks.add_loop("document-folders", watch_folders(health.clone()));
         tasks.add_loop("rejections", log_rejections(cluster.machine().clone()));

@@ -190,6 +190,9 @@ pub struct Config {
     /// The size in bytes of the reserved file (ballast) in the data directory. It is deleted when
     /// less than a quarter of `min_free_disk_bytes` is free. Default 64 MiB; 0 for no file.
     pub ballast_bytes: u64,
+    /// The pause between two checks of all files in the data directory, in seconds. Default six
+    /// hours; 0 for no checks.
+    pub scrub_interval_seconds: u64,
     /// The maximum difference between the clocks of two frontends. Default 5 s. With a larger
     /// difference, a new frontend cannot join, and `SHOW FRONTENDS` reports a frontend that has
     /// already joined. Elections and replication do not depend on clocks.
@@ -357,6 +360,7 @@ impl Config {
             lake_worker: LakeWorkerConfig::parse(settings)?,
             min_free_disk_bytes: get("min_free_disk_bytes").parsed("a number of bytes")?,
             ballast_bytes: get("ballast_bytes").parsed("a number of bytes")?,
+            scrub_interval_seconds: get("scrub_interval_seconds").parsed("a number of seconds")?,
             max_clock_delta: Duration::from_millis(
                 get("max_bdbje_clock_delta_ms").parsed("a number of milliseconds")?,
             ),

@@ -182,6 +182,7 @@ pub const KEYS: &[Key] = &[
     running(Int, "backup_keep", "48", "number of scheduled backups to keep; 0: all"),
     running(Long, "min_free_disk_bytes", "536870912", "free space below which writes are refused"),
     start(Long, "ballast_bytes", "67108864", "size of the reserved file for an almost full disk"),
+    start(Long, "scrub_interval_seconds", "21600", "seconds between checks of all files; 0: none"),
     Key {
         aliases: &["max_clock_delta_ms"],
         ..running(Long, "max_bdbje_clock_delta_ms", "5000", "maximum difference between two clocks")

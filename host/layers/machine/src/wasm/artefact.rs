@@ -27,6 +27,7 @@ use self::build::{Build, compile};
 pub(super) use self::build::{Findings, MachineCode};
 use self::functions::CompiledFunctions;
 use self::limit::Cache;
+use super::Runtime;
 use super::attempts::Attempt;
 use super::engine::Target;
 use super::instrument::ValidFile;
@@ -272,6 +273,22 @@ pub(super) fn sweep<'a>(
     let kept: BTreeSet<PathBuf> = names.collect();
     let is_useless = |path: &Path| !kept.contains(&path.with_extension("module"));
     Ok(remove(directory, FUNCTIONS, is_useless)? + remove(directory, "module", is_useless)?)
+}
+
+impl Runtime {
+    /// Reads the compiled files of a module, and removes the damaged ones. Returns their number.
+    ///
+    /// # Errors
+    /// Fails if the directory cannot be listed, or a file cannot be removed.
+    pub fn remove_damaged_artefacts(&self, digest: ModuleDigest) -> io::Result<usize> {
+        let Some(directory) = &self.artefacts else { return Ok(0) };
+        let prefix = digest.to_string();
+        let is_damaged = |path: &Path| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            name.starts_with(&prefix) && fs::read(path).is_ok_and(|file| checked(&file).is_err())
+        };
+        Ok(remove(directory, FUNCTIONS, is_damaged)? + remove(directory, "module", is_damaged)?)
+    }
 }
 
 /// Removes files that an earlier process had not finished writing. Must not run during a

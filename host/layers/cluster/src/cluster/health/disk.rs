@@ -7,17 +7,24 @@ use quorate_wire::Failure;
 
 use super::Health;
 use crate::raft::ProposeError;
+use crate::storage::scrub::ScrubCounts;
 use crate::storage::space::DiskUse;
 use crate::types::NodeId;
 
 #[derive(Default)]
 pub(super) struct Disks {
     own: Mutex<Option<DiskUse>>,
+    scrub: ScrubCounts,
     /// The descriptions in the last answers of the frontends whose disks are nearly full.
     pub others: Mutex<BTreeMap<NodeId, String>>,
 }
 
 impl Health {
+    /// Returns the counters of the scrub of this frontend's disk.
+    pub fn scrub_counts(&self) -> &ScrubCounts {
+        &self.disks().scrub
+    }
+
     /// Returns the last measurement of this frontend's disk.
     pub fn disk_use(&self) -> Option<DiskUse> {
         *self.disks().own.lock()
