@@ -30,6 +30,7 @@ mod readiness;
 mod reclaim;
 mod rejections;
 mod root_password;
+mod scrub;
 mod services;
 mod slow;
 mod snapshots;

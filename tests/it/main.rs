@@ -104,6 +104,7 @@ mod rest;
 mod restarts;
 mod routing;
 mod same_answers;
+mod scrub;
 mod secure_clients;
 mod service_defaults;
 mod sessions;

@@ -104,6 +104,7 @@ impl FrontendServices for LocalServices {
             + &super::budget::metrics(&self.health)
             + &call_metrics::metrics(&self.health.cluster().machine().call_figures())
             + &self.live_queries.metrics()
+            + &super::scrub::metrics(&self.health)
             + &self.local.metrics.lock()
     }
 

@@ -163,6 +163,11 @@ impl RocksState {
         self.database.database()
     }
 
+    /// Returns the folder of the database, and then its table files.
+    pub(in crate::storage) fn files(&self) -> Vec<PathBuf> {
+        crate::storage::file_check::database_files(self.db())
+    }
+
     /// Returns a channel with the first failure: damage, or a failed read, commit or fsync. The
     /// frontend must then stop. The channel outlives the store.
     pub fn failure(&self) -> watch::Receiver<Option<StateError>> {
