@@ -21,6 +21,7 @@ const CURES = {
   ],
   foreign_helper: ["bad", ""],
   replication_failed: ["bad", "It tries again by itself, once the cause is removed."],
+  snapshot_damaged: ["bad", "Check the disk of its meta_dir."],
   disk_full: ["bad", "Free some space on the disk of its meta_dir, or enlarge that."],
   shutting_down: ["warn", "Start it again after it has ended."],
   no_majority: ["bad", "Check its network to the other frontends."],

@@ -53,6 +53,8 @@ pub enum FrontendProblemKind {
     SlowLink,
     /// It stays behind, because entries or a snapshot cannot be sent to it or stored by it.
     ReplicationFailed,
+    /// Its snapshot is damaged, as it has found itself, or as the receiver of that snapshot has.
+    SnapshotDamaged,
     /// It cannot compile or load a module, but still applies entries.
     ModuleFailed,
     /// Its last access to a store of external files has failed.

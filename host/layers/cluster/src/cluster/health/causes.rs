@@ -116,6 +116,9 @@ impl Health {
             let text = format!("the leader cannot send it the log: {reason}");
             all.push((node.0, Kind::ReplicationFailed.of(text)));
         }
+        for (node, text) in cluster.node().damaged_snapshots() {
+            all.push((node.0, Kind::SnapshotDamaged.of(text)));
+        }
         for (node, refusal) in causes.joins.lock().iter() {
             if awaits_join(&view, *node) {
                 let helper = cluster.frontend().address();
