@@ -9,6 +9,8 @@
 //! fence       last durable log entry and vote; shows whether the log has lost data. Created before
 //!             `identity`, which is refused if both log and fence are gone
 //! host, disputed, resting, obsolete, closed   notes for the next start (`notes.rs`); may be absent
+//! damage, healings, peers                     the same, for healing (`server/heal.rs`)
+//! damaged/    the data that a healing has replaced, until the frontend has caught up
 //! applying    the command that was running when a process ended, so that a start can avoid it
 //! former-<n>/ the data of an earlier identity, kept for inspection
 //! ballast     reserved space, released when the disk is almost full; may be absent
@@ -285,7 +287,8 @@ impl DataDirectory {
     pub fn set_identity(&self, identity: &Identity) -> Result<(), DirectoryError> {
         let fence = self.fence();
         open_fence(&fence).map_err(|error| DirectoryError::unwritable(&fence, error))?;
-        write_lines(&self.path, "identity", &identity.to_lines())
+        write_lines(&self.path, "identity", &identity.to_lines())?;
+        Notes::Folder(self.path.clone()).set(Note::Damage, None)
     }
 
     /// Returns the join nonce, by which the cluster recognises a repeated join request. The first
@@ -407,8 +410,9 @@ fn refuse_foreign(path: &Path) -> Result<(), DirectoryError> {
 /// Reads a file of `key=value` lines. Returns `None` if it does not exist.
 pub(super) fn read_lines(directory: &Path, name: &str) -> Result<Option<Lines>, DirectoryError> {
     let path = directory.join(name);
-    match fs::read_to_string(&path) {
-        Ok(text) => match Lines::parse(&text) {
+    match fs::read(&path) {
+        // A wrong bit can make the bytes invalid as text. The checksum then reports the damage.
+        Ok(bytes) => match Lines::parse(&String::from_utf8_lossy(&bytes)) {
             Ok(lines) => Ok(Some(lines)),
             Err(reason) => Err(DirectoryError::Damaged { path, reason }),
         },

@@ -10,7 +10,7 @@ pub enum StorageErrorKind {
     Disk,
     /// The disk is full. A restart helps once it has free space.
     Full,
-    /// Stored data is missing or differs from what was written. A restart never helps.
+    /// Stored data is missing or differs from what was written. It must be replaced.
     Damage,
 }
 
@@ -44,9 +44,12 @@ impl DiskError {
         // RocksDB's binding passes on only the error's text. These are strerror(ENOSPC) and the
         // part of strerror(EDQUOT) that glibc and musl share.
         let texts = ["No space left on device", "uota exceeded"];
-        let kind = if texts.iter().any(|text| error.as_ref().contains(text)) {
+        let says = |text: &str| error.as_ref().contains(text);
+        // A wrong digit in the file `CURRENT` names a manifest that does not exist.
+        let lacks_manifest = says("No such file or directory") && says("/MANIFEST-");
+        let kind = if texts.into_iter().any(says) {
             StorageErrorKind::Full
-        } else if error.kind() == rocksdb::ErrorKind::Corruption {
+        } else if error.kind() == rocksdb::ErrorKind::Corruption || lacks_manifest {
             StorageErrorKind::Damage
         } else {
             StorageErrorKind::Disk

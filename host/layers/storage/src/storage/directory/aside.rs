@@ -13,7 +13,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{DataDirectory, DirectoryError, Lines, write_lines};
+use super::{DataDirectory, DirectoryError, Lines, Note, Notes, write_lines};
 use crate::storage::folder::{names, remove};
 use crate::storage::sync_directory;
 
@@ -100,7 +100,8 @@ impl<'a> QuarantineMove<'a> {
         self.take(&self.directory.state(), &self.place.join(STATE))?;
         self.sync(&self.place)?;
         self.sync(&self.directory.path)?;
-        finish(&self.directory.path)
+        finish(&self.directory.path)?;
+        Notes::Folder(self.directory.path.clone()).set(Note::Damage, None)
     }
 
     fn take(&self, from: &Path, to: &Path) -> Result<(), DirectoryError> {

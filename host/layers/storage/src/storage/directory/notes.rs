@@ -8,15 +8,16 @@ use std::{fs, io};
 
 use parking_lot::Mutex;
 
-use super::{DataDirectory, DirectoryError, Lines, read_lines, write_lines};
+use super::{DataDirectory, DirectoryError, Lines, aside, read_lines, write_lines};
 use crate::config::SECRETS_FOLDER;
 use crate::storage::sync_directory;
 
 /// Prefix of the folders with data that was set aside.
 const FORMER: &str = "former-";
 /// Entries of a data directory that do not belong to one identity.
-const STAYING: [&str; 7] =
-    ["format", "lock", "ballast", "modules", "lost+found", "obsolete", SECRETS_FOLDER];
+const STAYING: [&str; 6] = ["format", "lock", "ballast", "modules", "lost+found", SECRETS_FOLDER];
+/// Notes that stay too. A healing that a crash has interrupted needs them to go on.
+const STAYING_NOTES: [Note; 4] = [Note::Obsolete, Note::Damage, Note::Healings, Note::Peers];
 /// The only key in the file of a note.
 const KEY: &str = "note";
 
@@ -33,6 +34,12 @@ pub enum Note {
     Obsolete,
     /// The last start was one without `insecure`.
     Closed,
+    /// The damage that the next start must heal. A new identity or a new state removes this note.
+    Damage,
+    /// The number and the times of earlier healings.
+    Healings,
+    /// The frontends that a healing can ask for help.
+    Peers,
 }
 
 impl Note {
@@ -44,6 +51,9 @@ impl Note {
             Self::Resting => "resting",
             Self::Obsolete => "obsolete",
             Self::Closed => "closed",
+            Self::Damage => "damage",
+            Self::Healings => "healings",
+            Self::Peers => "peers",
         }
     }
 }
@@ -129,7 +139,7 @@ impl DataDirectory {
             let name = entry.file_name().to_string_lossy().into_owned();
             // After a crash, the opening of the directory has created empty folders again.
             let is_moved = moving.join(&name).exists();
-            if !is_moved && !is_former(&name) && !STAYING.contains(&name.as_str()) {
+            if !is_moved && !stays(&name) {
                 fs::rename(entry.path(), moving.join(&name))?;
             }
         }
@@ -142,6 +152,14 @@ impl DataDirectory {
         sync_directory(path)?;
         Ok(place)
     }
+}
+
+/// Returns whether an entry of a data directory stays when the data is set aside.
+fn stays(name: &str) -> bool {
+    is_former(name)
+        || name.starts_with(aside::PREFIX)
+        || STAYING.contains(&name)
+        || STAYING_NOTES.iter().any(|note| note.file() == name)
 }
 
 fn is_former(name: &str) -> bool {
