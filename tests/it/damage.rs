@@ -1,14 +1,51 @@
-//! Damaged files of a frontend are detected and their data is never served. The damage stands for a
-//! faulty disk, a bug or a mistake of an operator.
+//! Damaged files of a frontend are detected and their data is never served. A frontend that is
+//! alone heals what it can, and else stops. The damage stands for a faulty disk, a bug or a mistake
+//! of an operator.
+
+mod bit_flips;
+mod healing;
 
 use std::fs;
 use std::path::Path;
 
+use quorate::storage::{Note, Notes};
+use quorate::types::wall_clock_us;
 use quorate_tests::files::{copy, files, flip, remove, snapshots, state_in};
 use quorate_tests::{Cluster, Frontend, eventually, modules, run_program};
+use serde_json::json;
 
 /// Exit code of a frontend whose files are damaged.
 const DAMAGE: i32 = 65;
+/// Maximum number of healings in a day.
+const HEALINGS_MAX: usize = 16;
+
+/// Returns the number of healings in the log of a frontend.
+fn healings(frontend: &Frontend) -> usize {
+    frontend.log().matches("this frontend has healed").count()
+}
+
+/// Waits until a frontend has healed so often since its first start, without an end of its process.
+pub fn wait_healed(frontend: &mut Frontend, count: usize) {
+    eventually("the frontend has healed", || {
+        assert!(frontend.runs(), "the frontend ended; its log:\n{}", frontend.log());
+        (healings(frontend) >= count).then_some(())
+    });
+    frontend.wait_ready();
+    assert_eq!(healings(frontend), count);
+}
+
+/// Makes a data directory look as if it had healed as often today as it may.
+pub fn use_up_healings(meta: &Path) {
+    let past = json!({"total": HEALINGS_MAX, "times_us": vec![wall_clock_us(); HEALINGS_MAX]});
+    let written = Notes::Folder(meta.to_owned()).set(Note::Healings, Some(past.to_string()));
+    written.expect("a test may write files");
+}
+
+/// Returns the id of the frontend at a position, once all frontends have the same state.
+pub fn node_id(cluster: &Cluster, at: usize) -> String {
+    let shown = cluster.assert_agreement(at);
+    shown.of_frontend(&cluster.frontends[at], "NodeId").expect("it is registered").to_owned()
+}
 
 /// A stopped frontend with some databases, and a copy of its data directory.
 struct Prepared {
@@ -51,6 +88,17 @@ impl Prepared {
             self.frontend.start();
             self.frontend.expect_end(DAMAGE, said);
         }
+    }
+
+    /// Damages the data directory and checks that a start heals it.
+    fn healed(&mut self, damage: impl FnOnce(&Path)) {
+        self.restore();
+        damage(&self.frontend.meta_dir());
+        let count = healings(&self.frontend) + 1;
+        self.frontend.start();
+        wait_healed(&mut self.frontend, count);
+        assert_eq!(self.frontend.mariadb().databases("d_").len(), 9);
+        self.frontend.stop();
     }
 
     /// Checks that the frontend starts with all its data.
@@ -159,21 +207,21 @@ fn a_damaged_fence_is_refused_and_a_torn_one_is_not() {
 }
 
 #[test]
-fn a_damaged_state_is_refused_and_made_anew_from_the_log() {
+fn a_damaged_state_is_made_anew_from_the_log() {
     let mut prepared = Prepared::new();
     let meta = prepared.frontend.meta_dir();
-    let state = state_in(&meta).display().to_string();
-    let table = |meta: &Path| files(&state_in(meta), ".sst")[0].clone();
-    let said = [state.as_str(), "is damaged", "remove the directory `state`"];
-    // This part of the file contains the module, which every start reads.
-    prepared.refused(|meta| flip(&table(meta), 1, 2), &said);
-    prepared.refused(|meta| flip(&state_in(meta).join("CURRENT"), 1, 2), &said);
+    prepared.healed(damage_state);
+    prepared.healed(|meta| flip(&state_in(meta).join("CURRENT"), 1, 2));
+    prepared.healed(|meta| {
+        let written = fs::write(state_in(meta).join("CURRENT"), "MANIFEST-900000\n");
+        written.expect("a test may write files");
+    });
     let manifest = |meta: &Path| {
         let current = fs::read_to_string(state_in(meta).join("CURRENT")).expect("the file exists");
         state_in(meta).join(current.trim())
     };
-    prepared.refused(|meta| flip(&manifest(meta), 1, 3), &said);
-    // The error message tells the user to remove this directory.
+    prepared.healed(|meta| flip(&manifest(meta), 1, 3));
+    // The error message of a tool tells the user to remove this directory.
     prepared.restore();
     remove(&state_in(&meta));
     let [made_anew, kept] = [false, true].map(|restores| {
@@ -204,10 +252,21 @@ fn a_state_whose_damage_is_in_its_snapshot_too_is_made_anew_from_the_log() {
     prepared.frontend.start_and_wait();
     prepared.frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE");
     prepared.keep();
-    prepared.refused(damage_state, &["is damaged", "remove the directory `state`"]);
-    let meta = prepared.frontend.meta_dir();
-    remove(&state_in(&meta));
-    prepared.whole();
+    prepared.healed(damage_state);
+}
+
+#[test]
+fn a_frontend_that_has_healed_too_often_stops_until_it_is_allowed_more() {
+    let mut prepared = Prepared::new();
+    let damage = |meta: &Path| {
+        damage_state(meta);
+        use_up_healings(meta);
+    };
+    prepared.refused(damage, &["is damaged", "16 times", "delete the file 'healings'"]);
+
+    fs::remove_file(prepared.frontend.meta_dir().join("healings")).expect("the file exists");
+    prepared.frontend.start();
+    wait_healed(&mut prepared.frontend, 1);
 }
 
 #[test]
@@ -229,7 +288,7 @@ fn a_state_that_neither_snapshot_nor_log_can_make_anew_is_taken_from_a_backup() 
     let rebuild = ["cluster", "rebuild", "--meta-dir", &directory];
     let from_backup = [&rebuild[..], &["--from", &backup]].concat();
     run_program(from_backup.clone()).expect(2, &["is not quarantined"]);
-    prepared.refused(damage_state, &["is damaged", "remove the directory `state`"]);
+    prepared.refused(damage_state, &["is damaged", "cannot heal", "cluster rebuild"]);
     run_program(rebuild).expect(2, &["--from FILE"]);
     run_program(from_backup.clone()).expect(0, &[]);
     prepared.whole();

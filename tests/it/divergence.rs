@@ -7,10 +7,31 @@ use quorate::types::Vote;
 use quorate_tests::files::{falsify, files};
 use quorate_tests::{Cluster, Ended, Mariadb, eventually, modules, run_program};
 
+use crate::damage::{node_id, use_up_healings, wait_healed};
+
 /// Exit code of a frontend whose state must not be used.
 const DAMAGE: i32 = 65;
 const REASON: &str = "its state differs from that of other frontends";
 
+#[test]
+fn an_outvoted_frontend_copies_the_state_of_another_one_and_keeps_its_own_as_evidence() {
+    let mut cluster = Cluster::start_with(3, Some(modules::KV));
+    let [_, wrong, right] = cluster.leader_and_followers();
+    cluster.frontends[right].mariadb().ok("PUT kept 1");
+    let id = node_id(&cluster, wrong);
+    let meta = cluster.frontends[wrong].meta_dir();
+    cluster.frontends[wrong].stop();
+    falsify(&meta);
+    cluster.frontends[wrong].start();
+
+    wait_healed(&mut cluster.frontends[wrong], 1);
+    cluster.wait_whole();
+    assert_eq!(node_id(&cluster, wrong), id);
+    assert_eq!(cluster.frontends[wrong].mariadb().ok("GET kept").column("value"), ["1"]);
+    assert_eq!(aside(&meta).len(), 1);
+}
+
+/// This frontend may not heal by itself, as after a defect that has come back several times.
 #[test]
 fn an_outvoted_frontend_neither_applies_nor_serves_but_votes_until_its_state_is_made_anew() {
     let mut cluster = Cluster::start(3);
@@ -21,6 +42,7 @@ fn an_outvoted_frontend_neither_applies_nor_serves_but_votes_until_its_state_is_
         client.ok("SHOW FRONTENDS").column("NodeId").iter().map(|id| (*id).to_owned()).collect();
     cluster.frontends[wrong].stop();
     falsify(&cluster.frontends[wrong].meta_dir());
+    use_up_healings(&cluster.frontends[wrong].meta_dir());
     cluster.frontends[wrong].start();
     client.ok("CREATE DATABASE something_new");
     eventually("another frontend shows the error", || {
@@ -101,6 +123,7 @@ fn a_wrong_snapshot_is_refused_and_a_backup_of_another_frontend_takes_its_place(
 
     cluster.frontends[wrong].stop();
     falsify(&meta);
+    use_up_healings(&meta);
     // The other frontends are down, so the wrong state is not detected yet. The frontend takes a
     // snapshot of it and purges its log up to there.
     let others = [right, third];
@@ -151,6 +174,7 @@ fn what_follows_a_start_or_an_activation_is_acknowledged_by_nobody_until_a_major
     client.ok(&format!("INSTALL MODULE FROM '{}'; PUT before 1", modules::KV_TWIN));
     cluster.frontends[wrong].stop();
     falsify(&cluster.frontends[wrong].meta_dir());
+    use_up_healings(&cluster.frontends[wrong].meta_dir());
     cluster.frontends[third].kill();
     cluster.frontends[wrong].start_and_wait();
     let through = cluster.frontends[wrong].mariadb();

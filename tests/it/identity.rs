@@ -5,8 +5,9 @@ use std::path::Path;
 use quorate_tests::files::{copy, remove};
 use quorate_tests::{Cluster, Frontend, eventually};
 
-/// Exit codes of a frontend that must not run with its data directory.
-const DAMAGE: i32 = 65;
+use crate::damage::{node_id, wait_healed};
+
+/// Exit code of a frontend that must not run with its data directory.
 const USAGE: i32 = 2;
 
 /// Replaces the data directory of a stopped frontend with a copy of the directory `by`.
@@ -25,43 +26,33 @@ fn wait_writable(frontend: &Frontend) {
 #[test]
 fn a_member_with_an_older_copy_of_its_data_is_refused_and_joins_anew() {
     let mut cluster = Cluster::start(3);
-    let [leader, restored, other] = cluster.leader_and_followers();
     let dir = crate::folder();
-    let older = dir.path().join("older");
-    cluster.frontends[restored].stop();
-    copy(&cluster.frontends[restored].meta_dir(), &older);
-    cluster.frontends[restored].start_and_wait();
-    let client = cluster.frontends[leader].mariadb();
-    for number in 0..40 {
-        client.ok(&format!("CREATE DATABASE d{number}"));
+    let [_, restored, other] = cluster.leader_and_followers();
+    for (round, restarts_all) in [(1, false), (2, true)] {
+        let older = dir.path().join(format!("older{round}"));
+        cluster.frontends[restored].stop();
+        copy(&cluster.frontends[restored].meta_dir(), &older);
+        cluster.frontends[restored].start_and_wait();
+        let client = cluster.frontends[other].mariadb();
+        for number in 0..40 {
+            client.ok(&format!("CREATE DATABASE d{round}_{number}"));
+        }
+        let old_id = node_id(&cluster, restored);
+        cluster.frontends[restored].kill();
+        replace(&cluster.frontends[restored], &older);
+
+        // The others still know what it had after all frontends were stopped.
+        if restarts_all {
+            let others = [(restored + 1) % 3, (restored + 2) % 3];
+            others.iter().for_each(|at| cluster.frontends[*at].stop());
+            others.iter().for_each(|at| cluster.frontends[*at].start());
+        }
+        cluster.frontends[restored].start();
+        wait_healed(&mut cluster.frontends[restored], round);
+        assert!(cluster.frontends[restored].log().contains("runs on an older copy"));
+        cluster.wait_whole();
+        assert_ne!(node_id(&cluster, restored), old_id);
     }
-    cluster.assert_agreement(leader);
-
-    let drop_it =
-        format!("ALTER SYSTEM DROP FOLLOWER \"{}\"", cluster.frontends[restored].address());
-    let said = ["runs on an older copy", drop_it.as_str()];
-    cluster.frontends[restored].kill();
-    replace(&cluster.frontends[restored], &older);
-    cluster.frontends[restored].start();
-    cluster.frontends[restored].expect_end(DAMAGE, &said);
-
-    // The others still know what it had after all frontends were stopped.
-    for at in [leader, other] {
-        cluster.frontends[at].stop();
-    }
-    replace(&cluster.frontends[restored], &older);
-    cluster.frontends.iter_mut().for_each(Frontend::start);
-    cluster.frontends[restored].expect_end(DAMAGE, &said);
-    wait_writable(&cluster.frontends[other]);
-
-    let client = cluster.frontends[other].mariadb();
-    client.ok(&drop_it);
-    client.ok(&drop_it.replace("DROP", "ADD"));
-    remove(&cluster.frontends[restored].meta_dir());
-    cluster.frontends[restored].helper = Some(cluster.frontends[other].address());
-    cluster.frontends[restored].start();
-    cluster.wait_whole();
-    cluster.assert_agreement(other);
 }
 
 #[test]

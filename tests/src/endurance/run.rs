@@ -22,8 +22,8 @@ const ALL: [usize; FRONTENDS] = [0, 1, 2];
 /// [`Run::restore_old_copy`] waits for this many acknowledged writes per client after it has copied
 /// the data directory, and for as many again before it puts the copy back.
 const WRITES: usize = 20;
-/// Exit code of a frontend that refuses to run on an older copy of its data directory.
-const DAMAGE: i32 = 65;
+/// The words in the log of a frontend that has joined anew.
+const HEALED: &str = "this frontend has healed";
 
 /// Options of the test.
 #[derive(Debug, Clone, clap::Args)]
@@ -184,8 +184,8 @@ impl<'a> Run<'a> {
         links.iter().for_each(|link| self.proxies.switch(*link, true));
     }
 
-    /// Replaces the data directory of a frontend by an older copy, checks that the frontend refuses
-    /// to start, and adds it again with an empty directory, as an administrator would.
+    /// Replaces the data directory of a frontend by an older copy, and waits until the frontend has
+    /// joined anew by itself.
     fn restore_old_copy(&mut self, at: usize) {
         let older = self.dir.join("older");
         let meta = self.cluster.frontends[at].meta_dir();
@@ -205,30 +205,11 @@ impl<'a> Run<'a> {
         self.cluster.frontends[at].kill();
         remove(&meta);
         fs::rename(&older, &meta).expect("a test may rename folders");
+        let logged_before = self.cluster.frontends[at].log().len();
         self.cluster.frontends[at].start();
-        self.cluster.frontends[at].expect_end(DAMAGE, &["runs on an older copy"]);
-
-        self.register("DROP", at);
-        self.register("ADD", at);
-        remove(&meta);
-        let helper = self.cluster.frontends[(at + 1) % FRONTENDS].address();
-        self.cluster.frontends[at].helper = Some(helper);
-        self.cluster.frontends[at].start();
-        self.cluster.wait_whole();
-        self.cluster.frontends[at].helper = None;
-    }
-
-    /// Drops or adds a follower through another frontend. Repeats the statement until it has taken
-    /// effect, because an election may be under way.
-    fn register(&self, verb: &str, at: usize) {
-        let frontend = &self.cluster.frontends[at];
-        let client = self.cluster.frontends[(at + 1) % FRONTENDS].mariadb();
-        let statement = format!("ALTER SYSTEM {verb} FOLLOWER \"{}\"", frontend.address());
-        eventually(&statement, || {
-            let answer = client.run(&statement);
-            let shown = client.run("SHOW FRONTENDS").ok()?;
-            let is_registered = shown.of_frontend(frontend, "Name").is_some();
-            (answer.is_ok() || is_registered == (verb == "ADD")).then_some(())
+        eventually("the frontend has joined anew", || {
+            self.cluster.frontends[at].log()[logged_before..].contains(HEALED).then_some(())
         });
+        self.cluster.wait_whole();
     }
 }
