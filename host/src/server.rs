@@ -19,6 +19,7 @@ mod enter;
 mod error;
 mod flush;
 mod handover;
+mod heal;
 mod identity;
 mod listeners;
 mod local;

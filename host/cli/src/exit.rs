@@ -9,7 +9,7 @@
 //! | 4 | `status`: the cluster serves, but has a problem. `doctor`, `verify`: something was left out. A dry run has a finding. `diff --exit-code`: there are differences | tell an operator |
 //! | 5 | `status`: no leader with a majority | tell an operator |
 //! | 6 | `status --can-stop`: the frontends may not be stopped now | try again |
-//! | 65 | data on disk is damaged or incomplete, or the state is quarantined | leave it: it needs an operator |
+//! | 65 | data on disk is damaged or incomplete, or the state is quarantined, and the frontend cannot heal | leave it: it needs an operator |
 //! | 66 | the frontend was dropped, or belongs to an old generation of the cluster | leave it |
 //! | 74 | a write, a read or an fsync failed | start it again once the disk works |
 //! | 75 | the disk is full | start it again, with pauses |
@@ -33,12 +33,15 @@ pub const DAMAGE: u8 = 65;
 pub const EXPELLED: u8 = 66;
 pub const DISK: u8 = 74;
 pub const FULL: u8 = 75;
+/// Ends no process: `quorate start` runs the program again instead.
+pub const RESTART: u8 = u8::MAX;
 
 /// Returns the exit code of a frontend that ended because of an error.
 pub fn code(ending: RequiredAction) -> u8 {
     match ending {
         RequiredAction::Usage => USAGE,
         RequiredAction::Damage => DAMAGE,
+        RequiredAction::Restart => RESTART,
         RequiredAction::Expelled => EXPELLED,
         RequiredAction::Disk => DISK,
         RequiredAction::Full => FULL,

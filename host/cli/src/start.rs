@@ -1,6 +1,9 @@
 //! `quorate start`: runs a frontend.
 
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, io};
 
 use anyhow::{Context, anyhow};
 use clap::Args;
@@ -26,6 +29,8 @@ pub const MODULE_HELP: &str = if HAS_LAKE {
 } else {
     "Component file of the first module; needed only to found a new cluster"
 };
+/// The file of this program, even if a package has replaced it since the start.
+const OWN_PROGRAM: &str = "/proc/self/exe";
 
 #[derive(Args)]
 pub struct Arguments {
@@ -61,6 +66,9 @@ pub struct Arguments {
     /// Report the progress of the start on standard input, a socket to the parent process
     #[arg(long, hide = true, conflicts_with_all = ["stop_with_stdin", "daemon"])]
     pub started_as_daemon: bool,
+    /// The process has run the frontend before, and has started again in order to heal it
+    #[arg(long, hide = true)]
+    restarted: bool,
 }
 
 impl Arguments {
@@ -89,16 +97,40 @@ impl Stops {
     }
 }
 
-pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+pub async fn run(mut arguments: Arguments) -> Result<(), Exit> {
+    let is_restarted = arguments.restarted;
+    if is_restarted {
+        // `root` may have got another password since.
+        arguments.reset_root_password_from = None;
+    }
     let mut starter = Starter::attach(arguments.started_as_daemon)?;
-    let ended = match configuration(&arguments) {
+    let mut ended = match configuration(&arguments) {
         Ok((config, warnings)) => serve_with_log(arguments, config, warnings, &mut starter).await,
         Err(exit) => Err(exit),
     };
+
+    if ended.as_ref().is_err_and(|exit| exit.code == exit::RESTART) {
+        let error = start_again(is_restarted);
+        ended = Err(anyhow!("cannot start again ({error}); the next start heals the data").into());
+    }
     if let Err(exit) = &ended {
         starter.failed(&format!("{:#}", exit.error));
     }
     ended
+}
+
+/// Runs this program again in the same process, which ends all threads and frees all locks and
+/// ports. A supervisor notices nothing. Returns only if that fails.
+fn start_again(is_restarted: bool) -> io::Error {
+    // The process is named after the file, so the usual path is the first choice.
+    let program = env::current_exe().ok().filter(|path| path.exists());
+    let mut command = Command::new(program.unwrap_or_else(|| OWN_PROGRAM.into()));
+    let mut arguments = env::args_os();
+    command.arg0(arguments.next().unwrap_or_default()).args(arguments);
+    if !is_restarted {
+        command.arg("--restarted");
+    }
+    command.exec()
 }
 
 /// Starts the log and runs the frontend. The log is complete when this returns.
@@ -120,7 +152,7 @@ async fn serve_with_log(
     }
     // The caller prints the reason to standard error, which is the log if there is no file.
     if let Err(exit) = &ended
-        && has_log_file
+        && (has_log_file || exit.code == exit::RESTART)
     {
         tracing::error!("{:#}", exit.error);
     }
@@ -219,6 +251,10 @@ async fn serve(
         // writes are on disk.
         Some((ending, reason)) => {
             std::mem::forget(frontend);
+            // The new program would not know of the signal. The next start heals the data.
+            if ending == RequiredAction::Restart && stops.stop.is_cancelled() {
+                return Ok(());
+            }
             Err(Exit::new(exit::code(ending), anyhow!("this frontend cannot continue: {reason}")))
         }
     }

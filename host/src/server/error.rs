@@ -17,6 +17,8 @@ pub enum RequiredAction {
     Usage,
     /// Data on the disk is damaged; an operator must repair it.
     Damage,
+    /// Data on the disk is damaged; the program must start again, which heals it.
+    Restart,
     /// The disk failed; the frontend can be started again once the disk works.
     Disk,
     /// The disk is full; the frontend can be started again once there is free space.
@@ -125,6 +127,17 @@ pub enum StartError {
     /// The state is quarantined, so this frontend must not use it.
     #[error("this frontend cannot start, because its state is quarantined: {0}")]
     Quarantine(String),
+    /// Stored data is damaged, for this reason, and the next start heals it.
+    #[error("it starts again, to heal this damage: {0}")]
+    Healable(String),
+    /// Stored data is damaged, and the frontend cannot heal it.
+    #[error("{reason}. This frontend cannot heal: {obstacle}")]
+    Unhealed {
+        /// The damage.
+        reason: String,
+        /// The obstacle to a healing, and what an operator can do.
+        obstacle: String,
+    },
     /// The system cannot create threads.
     #[error(
         "cannot start the threads for clients and their statements: {0}; raise the limit of \
@@ -194,6 +207,8 @@ impl StartError {
             Self::Machine(OpenError::Load(LoadError::State(_))) | Self::Quarantine(_) => {
                 RequiredAction::Damage
             }
+            Self::Healable(_) => RequiredAction::Restart,
+            Self::Unhealed { .. } => RequiredAction::Damage,
             Self::NoRoom { .. } => RequiredAction::Full,
             _ => RequiredAction::Failed,
         }

@@ -25,6 +25,9 @@ const PAUSE_MS: u64 = 2000;
 /// Time after which a start leaves the remaining entries to the Raft node. There are many if the
 /// state was rebuilt from a snapshot.
 const CATCH_UP_TIME: Duration = Duration::from_secs(1);
+/// The same for a frontend that heals from its own snapshot. Clients have seen a much newer state,
+/// and there may be no other frontend for them.
+const REPLAY_TIME: Duration = Duration::from_mins(5);
 
 /// Applies the entries after the last flush that the log knows to be committed. The Raft node only
 /// learns from a leader that they are. Without one, this frontend would serve a state that is older
@@ -36,10 +39,12 @@ pub(super) fn recover_state(
     log: &Log,
     state: &Arc<StateDirectories>,
     runtime: &Runtime,
+    must_replay: bool,
 ) -> Option<Arc<CrashMarker>> {
     let crash_marker = open_crash_marker(directory, log);
     let (state, runtime) = (Arc::clone(state) as _, runtime.clone());
-    let caught_up = catch_up(log, state, runtime, CATCH_UP_TIME, crash_marker.as_ref());
+    let time = if must_replay { REPLAY_TIME } else { CATCH_UP_TIME };
+    let caught_up = catch_up(log, state, runtime, time, crash_marker.as_ref());
     if let Err(error) = caught_up {
         // The Raft node tries it again, and publishes the reason if it fails too.
         tracing::warn!("cannot apply the committed entries of the log yet: {error}");

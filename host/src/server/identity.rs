@@ -38,10 +38,10 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The parts of a start that determine the identity.
 pub(super) struct Arrival<'a> {
-    options: &'a StartOptions,
-    frontend: &'a Frontend,
-    environment: &'a Environment,
-    dial: &'a dyn Dial,
+    pub options: &'a StartOptions,
+    pub frontend: &'a Frontend,
+    pub environment: &'a Environment,
+    pub dial: &'a dyn Dial,
     port: PeerPort<'a>,
 }
 
@@ -90,29 +90,36 @@ impl<'a> Arrival<'a> {
             set_aside(directory, tell)?;
         }
         let entered = stop.run_until_cancelled(self.enter(directory, &helpers, stop)).await;
-        let joined = entered.ok_or(JoinError::Stopped)??;
-        let identity = match &joined {
-            Some(joined) => {
-                self.closing().after_join(&joined.secrets)?;
-                directory.set_members(&joined.members)?;
-                joined.identity
-            }
-            None => {
-                self.closing().found(tell)?;
-                bootstrap::founder(rand::random())
-            }
-        };
-        directory.set_identity(&identity)?;
-        if joined.is_some() {
-            tell(&format!("joined cluster {} as a new frontend", identity.cluster));
-        } else {
-            let notice = founding(&options.config, &identity);
-            tracing::warn!("{notice}");
-            tell(&notice);
+        if let Some(joined) = entered.ok_or(JoinError::Stopped)?? {
+            self.keep_joined(directory, &joined)?;
+            tell(&format!("joined cluster {} as a new frontend", joined.identity.cluster));
+            return Ok((joined.identity, contacts));
         }
-        // The frontend may end before its state has its registration.
-        environment.notes.set(Note::Host, Some(frontend.host.clone()))?;
+        self.closing().found(tell)?;
+        let identity = bootstrap::founder(rand::random());
+        directory.set_identity(&identity)?;
+        let notice = founding(&options.config, &identity);
+        tracing::warn!("{notice}");
+        tell(&notice);
+        self.note_host()?;
         Ok((identity, contacts))
+    }
+
+    /// Stores what a join has brought.
+    pub fn keep_joined(
+        &self,
+        directory: &DataDirectory,
+        joined: &Joined,
+    ) -> Result<(), StartError> {
+        self.closing().after_join(&joined.secrets)?;
+        directory.set_members(&joined.members)?;
+        directory.set_identity(&joined.identity)?;
+        self.note_host()
+    }
+
+    /// The frontend may end before its state has its registration.
+    fn note_host(&self) -> Result<(), StartError> {
+        Ok(self.environment.notes.set(Note::Host, Some(self.frontend.host.clone()))?)
     }
 
     fn closing(&self) -> Closing<'a> {
@@ -199,7 +206,7 @@ impl<'a> Arrival<'a> {
     }
 
     /// Serves the lobby until the result is dropped. The port stays bound.
-    fn serve(&self, lobby: &Lobby) -> Result<DropGuard, StartError> {
+    pub fn serve(&self, lobby: &Lobby) -> Result<DropGuard, StartError> {
         let (config, (listener, limits, tls)) = (&self.options.config, self.port);
         let second = listener.as_fd().try_clone_to_owned();
         let second = second.and_then(|second| TcpListener::from_std(second.into()));

@@ -36,12 +36,13 @@ use super::root_password::RootPassword;
 use super::services::{LiveEvents, LocalServices, StreamPlaces, Subscriptions};
 use super::space::{Disk, DiskSpace};
 use super::tasks::{RunningTasks, Tasks};
-use super::{RequiredAction, SetLogLevel, StartError, engine, protection};
+use super::{RequiredAction, SetLogLevel, StartError, engine, heal, protection};
 use crate::backend::live_queries::LiveQueries;
+use crate::cluster::membership::healing;
 use crate::cluster::membership::peer_access::PeerAccess;
 use crate::cluster::membership::redial::Redial;
 use crate::cluster::membership::standing::{Expelled, Expulsion};
-use crate::cluster::{Cluster, Environment, Health, VERSION};
+use crate::cluster::{Cluster, Environment, Health, Operations, VERSION};
 use crate::config::{Config, DynamicConfig, ElectionProfile, Port};
 use crate::documents::Stores;
 use crate::incoming::{ConnectionLimits, Origin, accept};
@@ -51,8 +52,9 @@ use crate::security::Tls;
 use crate::session::{Audit, FrontendServices, Sessions};
 use crate::state_machine::read_mark;
 use crate::storage::{
-    DataDirectory, DirectorySnapshots, Identity, LOG_BUFFER_BYTES, Log, LogOptions, PidFile,
-    RocksLogDevice, RocksStateOptions, STATE_BUFFER_BYTES, Snapshots, StateDirectories, StateError,
+    DataDirectory, DirectorySnapshots, DiskError, Identity, LOG_BUFFER_BYTES, Log, LogOptions,
+    PidFile, RocksLogDevice, RocksStateOptions, STATE_BUFFER_BYTES, Snapshots, StateDirectories,
+    StateError, StateStore, StorageErrorKind,
 };
 use crate::types::{Frontend as Registered, FrontendKind, NodeId, Ports};
 
@@ -90,7 +92,7 @@ pub struct Frontend {
     cluster: Cluster,
     health: Health,
     log: Log,
-    state_failure: watch::Receiver<Option<StateError>>,
+    state: Arc<StateDirectories>,
     expelled: Expelled,
     readiness: Readiness,
     /// The time at which the stop began.
@@ -120,8 +122,17 @@ impl Frontend {
         stop: CancellationToken,
         tell: &(dyn Fn(&str) + Sync),
     ) -> Result<Self, StartError> {
+        let config = options.config.clone();
+        refuse_second(&config)?;
+        Self::open(options, stop, tell).await.map_err(|error| heal::plan_after(error, &config))
+    }
+
+    async fn open(
+        options: StartOptions,
+        stop: CancellationToken,
+        tell: &(dyn Fn(&str) + Sync),
+    ) -> Result<Self, StartError> {
         let config = &options.config;
-        refuse_second(config)?;
         let (tls, watching) = watched_tls(config)?;
         let (registered, environment) = (registered(config), environment(config, &tls));
         let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
@@ -130,29 +141,27 @@ impl Frontend {
         let listeners = Listeners::bind(config).await?;
         let probes = Probes::serve(listeners.http, &options, &clients, &limits, &tls)?;
         let first_module = first_module(&options).await?;
-        warn_of_exposure(config, &tls);
-        Disk::new(config).check_start(config)?;
-        let pid_file = pid_file(config)?;
+        let pid_file = claim_machine(config, &tls)?;
         let entered = Entered::new(DataDirectory::open(&config.meta_dir)?);
         let port = (&listeners.edit_log, &limits, &tls);
         let arrival = Arrival::new(&options, (&registered, &environment), &dial, port);
+        let must_replay = arrival.heal(entered.directory(), &stop, tell).await?;
         let (identity, helpers) = arrival.identity(entered.directory(), &stop, tell).await?;
         let directory = entered.keep();
 
         probes.step("opening the databases");
         let (disk, log, state) = open_databases(&directory, identity.node, config)?;
-        let state_failure = state.failure();
         let snapshots = open_snapshots(&directory, &log, &state)?;
         let runtime = engine::runtime(config, &directory.modules())?;
         probes.step("recovering the state");
-        let crash_marker = recover_state(&directory, &log, &state, &runtime);
+        let crash_marker = recover_state(&directory, &log, &state, &runtime, must_replay);
         let parts = Parts {
             identity,
             frontend: registered,
             environment,
             node: NodeOptions { dial: Arc::new(dial), ..node_options(&identity, config, &log)? },
             log: log.clone(),
-            state,
+            state: Arc::clone(&state) as Arc<dyn StateStore>,
             snapshots: Arc::clone(&snapshots),
             runtime,
             documents: Arc::new(Stores::of_frontend(config)),
@@ -167,23 +176,24 @@ impl Frontend {
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),
         };
-        let assembled = assemble(parts).await;
-        let assembly = assembled.map_err(|error| cause(error, &log, &state_failure))?;
+        let assembly = assemble(parts).await.map_err(|error| cause(error, &log, &state))?;
 
-        let stop_peers = CancellationToken::new();
-        let access = serve_peers(&assembly, listeners.edit_log, &limits, &tls, &stop_peers);
+        let backups = backup_source(&assembly.cluster, snapshots, &log);
+        let (access, stop_peers) =
+            serve_peers(&assembly, &backups, listeners.edit_log, &limits, &tls);
         may_serve(assembly.admit().await, &options, &assembly.cluster, &stop_peers).await?;
 
         let Assembly { cluster, health, report, expelled, sessions, mut tasks, .. } = assembly;
         let protected = protection::begin(options.root_password, &cluster, &mut tasks);
         let (readiness, draining) = (Readiness::new(&health, &protected), CancellationToken::new());
         let local = Local::new(&cluster, &sessions, clients.handle());
-        let backups = scheduled_backups(&mut tasks, &cluster, snapshots, &log, &local);
+        let backups = scheduled_backups(&mut tasks, &cluster, backups, &local);
         let services: Arc<dyn FrontendServices> = Arc::new(LocalServices {
             sessions: Arc::clone(&sessions),
             health: health.clone(),
             report,
             log: log.clone(),
+            healing_metrics: heal::metrics(&config.meta_dir),
             connection_limits: limits,
             tls,
             backups,
@@ -206,7 +216,7 @@ impl Frontend {
             cluster,
             health,
             log,
-            state_failure,
+            state,
             expelled,
             readiness,
             left: OnceLock::new(),
@@ -248,10 +258,14 @@ impl Frontend {
 
     /// Waits until this frontend cannot continue: its log, its state or its Raft node has failed
     /// permanently, a background task panicked, or the frontend no longer belongs to the cluster.
-    /// Returns the action that is required, and the reason.
+    /// Returns the action that is required, and the reason. Prepares the next start to heal damage.
     pub async fn failed(&self) -> (RequiredAction, String) {
+        let ending = |error: StartError| {
+            let error = heal::plan_after(error, &self.cluster.config().get());
+            (error.ending(), error.to_string())
+        };
         let mut leadership = self.cluster.node().watch();
-        let mut state = self.state_failure.clone();
+        let mut state = self.state.failure();
         let (mut expelled, mut defect) = (self.expelled.clone(), self.tasks.defect());
         let reason = tokio::select! {
             biased;
@@ -259,8 +273,9 @@ impl Frontend {
             Ok(_) = state.wait_for(Option::is_some) => None,
             Ok(why) = expelled.wait_for(Option::is_some) => {
                 let why = why.as_ref().expect("`wait_for` returns when there is a reason");
-                return (RequiredAction::from(why), why.to_string());
+                return ending(why.clone().into());
             }
+            planned = heal::until_outvoted(&self.cluster, &self.state) => return ending(planned),
             Ok(name) = defect.wait_for(Option::is_some) => {
                 name.map(|name| format!("the background task '{name}' panicked"))
             }
@@ -270,11 +285,11 @@ impl Frontend {
         };
         // A failed disk also stops the Raft node, which may report it first.
         if let Some(failure) = self.log.failure() {
-            let ending = failure.trouble().map_or(RequiredAction::Failed, RequiredAction::from);
-            return (ending, failure.to_string());
+            return ending(failure.into());
         }
-        if let Some(failure) = &*self.state_failure.borrow() {
-            return (failure.0.kind.into(), failure.to_string());
+        let state_failure = state.borrow().clone();
+        if let Some(failure) = state_failure {
+            return ending(failure.into());
         }
         (RequiredAction::Failed, reason.unwrap_or_else(|| "the Raft node stopped".to_owned()))
     }
@@ -331,26 +346,36 @@ async fn may_serve(
     checked
 }
 
-/// Returns the source of backups, and adds the task that takes them on a schedule.
+/// Makes the last checks before a start writes a file, and writes the file with the process id.
+fn claim_machine(config: &Config, tls: &Tls) -> Result<Option<PidFile>, StartError> {
+    warn_of_exposure(config, tls);
+    Disk::new(config).check_start(config)?;
+    pid_file(config)
+}
+
+/// Returns the source of backups, and of the copies that heal other frontends.
+fn backup_source(cluster: &Cluster, snapshots: Arc<dyn Snapshots>, log: &Log) -> Backups {
+    let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
+    Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned())
+}
+
+/// Adds the task that takes backups on a schedule.
 fn scheduled_backups(
     tasks: &mut Tasks,
     cluster: &Cluster,
-    snapshots: Arc<dyn Snapshots>,
-    log: &Log,
+    backups: Backups,
     local: &Local,
 ) -> Holds {
-    let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
-    let backups = Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned());
     let holds = Holds { cluster: cluster.clone(), backups, local: local.clone() };
     super::backups::schedule(tasks, &holds);
     holds
 }
 
 /// Returns the failure of a disk if there is one, because it caused the other error.
-fn cause(error: StartError, log: &Log, state: &watch::Receiver<Option<StateError>>) -> StartError {
+fn cause(error: StartError, log: &Log, state: &StateDirectories) -> StartError {
     match log.failure() {
         Some(failure) => StartError::Log(failure),
-        None => state.borrow().clone().map_or(error, StartError::State),
+        None => state.failure().borrow().clone().map_or(error, StartError::State),
     }
 }
 
@@ -371,22 +396,26 @@ fn add_tasks(
 ) {
     let cluster = health.cluster();
     tasks.add_loop("hangs", watch_hangs(health.clone(), log.clone()));
+    tasks.add_loop("known peers", heal::note_peers(cluster.clone()));
+    tasks.add_loop("damaged data", heal::delete_damaged(cluster.clone()));
     super::budget::watch(tasks, cluster, &sessions.settings().memory);
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
     tasks.add_loop("certificates", certificates.run_in(cluster.clone()));
 }
 
-/// Serves the other frontends until `stop` is cancelled. Returns the access control of the service.
+/// Serves the other frontends. Returns the access control of the service, and a token that ends it.
 fn serve_peers(
     assembly: &Assembly,
+    backups: &Backups,
     listener: TcpListener,
     limits: &Arc<ConnectionLimits>,
     tls: &Arc<Tls>,
-    stop: &CancellationToken,
-) -> PeerAccess {
+) -> (PeerAccess, CancellationToken) {
+    let stop = CancellationToken::new();
     let access = PeerAccess::new(assembly.cluster.clone());
-    let services = assembly.guarded_peer_services(&access);
+    let help = healing::service(Operations::new(assembly.health.clone()), backups.clone());
+    let services = assembly.guarded_peer_services(&access).add_service(access.identify(help));
     let (known, trusted) = (access.clone(), assembly.cluster.config().get().trusted.clone());
     // A frontend that joins is a stranger at first.
     let origin = move |address| {
@@ -403,7 +432,7 @@ fn serve_peers(
     let server = raft::server().add_routes(services);
     let stopped = stop.clone().cancelled_owned();
     tokio::spawn(server.serve_with_incoming_shutdown(connections, stopped));
-    access
+    (access, stop)
 }
 
 /// Opens log and state at the same time. The log may have to recover its WAL meanwhile.
@@ -439,6 +468,16 @@ fn open_snapshots(
     state: &Arc<StateDirectories>,
 ) -> Result<Arc<dyn Snapshots>, StartError> {
     let (path, purged) = (directory.snapshots(), log.positions().purged);
+    // RocksDB takes a damaged end of its manifest for an interrupted write, and opens older files.
+    let applied = read_mark(&*state.view()).ok().and_then(|mark| mark.last);
+    if let Some((applied, purged)) = applied.zip(purged)
+        && applied.index < purged.index
+    {
+        let reason = format!("it ends at LSN {}, before the beginning of the log", applied.index);
+        let damage = DiskError::new(StorageErrorKind::Damage, directory.state(), reason);
+        return Err(StateError(damage).into());
+    }
+
     match DirectorySnapshots::open(&path, Arc::clone(state), read_mark, purged) {
         Ok(snapshots) => Ok(Arc::new(snapshots)),
         // If the state is damaged, report that, because it caused the other error.

@@ -31,7 +31,7 @@ pub use catch_up::catch_up;
 pub use error::MaintenanceError;
 pub use recovery::{
     RebuildOptions, Rebuilt, Recovery, RecoveryOptions, StartedGeneration, Survey, rebuild,
-    verify_directory,
+    replace_state, verify_directory,
 };
 pub use replay::{
     Base, Disagreement, Explanation, OutcomePair, Progress, ReplayOptions, Verified, explain,

@@ -16,6 +16,7 @@ use crate::http::{self, Entrance};
 use crate::incoming::ConnectionLimits;
 use crate::security::Tls;
 use crate::server::client_runtime::ClientRuntime;
+use crate::server::heal;
 use crate::server::tasks::Tasks;
 use crate::session::FrontendServices;
 use crate::session::web::Listener;
@@ -40,7 +41,8 @@ impl Probes {
         tls: &Arc<Tls>,
     ) -> io::Result<Self> {
         let config = &options.config;
-        let entrance = Entrance::new(config.trusted.clone(), options.progress.subscribe());
+        let metrics = heal::metrics(&config.meta_dir);
+        let entrance = Entrance::new(config.trusted.clone(), options.progress.subscribe(), metrics);
         let (stop, mut running) = (CancellationToken::new(), Vec::new());
         let runtime = clients.handle();
         let _entered = runtime.enter();

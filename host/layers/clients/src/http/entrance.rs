@@ -27,13 +27,15 @@ pub struct Entrance {
     waits: watch::Receiver<String>,
     /// The step of the start, once the frontend has its identity.
     step: Mutex<Option<&'static str>>,
+    /// Further metrics of the start, as text.
+    metrics: String,
     routes: OnceLock<Router>,
 }
 
 impl Entrance {
     /// Creates the entrance of a frontend that starts. `waits` says why it waits to join.
-    pub fn new(trusted: Trusted, waits: watch::Receiver<String>) -> Arc<Self> {
-        Arc::new(Self { trusted, waits, step: Mutex::default(), routes: OnceLock::new() })
+    pub fn new(trusted: Trusted, waits: watch::Receiver<String>, metrics: String) -> Arc<Self> {
+        Arc::new(Self { trusted, waits, step: Mutex::default(), metrics, routes: OnceLock::new() })
     }
 
     /// Sets the step of the start that probes report.
@@ -90,7 +92,7 @@ async fn answer(
     match request.uri().path() {
         "/livez" => "ok\n".into_response(),
         // There are no accounts yet. These metrics tell no more than the probes.
-        "/metrics" => metrics::starting(),
+        "/metrics" => metrics::starting(&entrance.metrics),
         "/api/bootstrap" => Json(failed(&reason)).into_response(),
         "/api/health" => refusal(StatusCode::INTERNAL_SERVER_ERROR, &reason),
         _ => refusal(StatusCode::SERVICE_UNAVAILABLE, &reason),

@@ -50,10 +50,10 @@ pub(super) async fn metrics(State(services): Services) -> Response {
 }
 
 /// Returns the metrics of a frontend that still starts.
-pub(super) fn starting() -> Response {
+pub(super) fn starting(added: &str) -> Response {
     let mut text = Text::default();
     of_role(false, false, &mut text);
-    ([(CONTENT_TYPE, CONTENT)], text.finish()).into_response()
+    ([(CONTENT_TYPE, CONTENT)], text.finish() + added).into_response()
 }
 
 fn of_role(is_ready: bool, leads: bool, text: &mut Text) {

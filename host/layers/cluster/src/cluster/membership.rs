@@ -7,6 +7,7 @@ pub mod bootstrap;
 pub(super) mod confirm;
 pub(super) mod dispute;
 pub mod founding;
+pub mod healing;
 pub mod helper_watch;
 pub mod initial;
 pub(super) mod join_proof;

@@ -7,5 +7,5 @@ pub(super) mod survey;
 
 pub use generation::StartedGeneration;
 pub use lost_quorum::{Recovery, RecoveryOptions};
-pub use rebuild::{RebuildOptions, Rebuilt, rebuild};
+pub use rebuild::{RebuildOptions, Rebuilt, rebuild, replace_state};
 pub use survey::{Survey, verify_directory};

@@ -95,8 +95,8 @@ fn remedy(kind: StorageErrorKind) -> &'static str {
         StorageErrorKind::Disk => "; restart this frontend once the disk works",
         StorageErrorKind::Full => "",
         StorageErrorKind::Damage => {
-            "; stop this frontend, remove the directory `state` in its data directory (meta_dir) \
-             and start it again: it rebuilds the state from the newest snapshot and the log"
+            "; a running frontend heals this by itself. If it is stopped, remove the directory \
+             `state` in its data directory (meta_dir) and start it: it makes the state anew"
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Answers other frontends at `edit_log_port` while this one has no identity yet.
+//! Answers other frontends at `edit_log_port` while this one has no identity yet, or heals.
 //!
 //! The lobby says that this frontend is empty, and notices when a cluster calls it as its member:
 //! then it has lost its data, and must not found a cluster.
@@ -36,11 +36,14 @@ pub const LISTEN_TIME: Duration = Duration::from_secs(2);
 const CALL_TTL: Duration = Duration::from_secs(5);
 /// The answer to calls that only a member can answer.
 const EMPTY: &str = "this frontend has an empty data directory and waits to join";
+/// The same for a frontend that heals.
+const HEALING: &str = "this frontend is healing its damaged data; its /readyz has the details";
 
 /// The service of a frontend without an identity. Clones share their state.
 #[derive(Clone)]
 pub struct Lobby {
     answer: SurveyResponse,
+    is_healing: bool,
     state: Arc<Mutex<State>>,
 }
 
@@ -63,7 +66,17 @@ impl Lobby {
             join_nonce: Some(join_nonce),
             ..SurveyResponse::default()
         };
-        Self { answer, state: Arc::default() }
+        Self { answer, is_healing: false, state: Arc::default() }
+    }
+
+    /// Makes this the lobby of a frontend that heals. It has data, so it lets nobody found a
+    /// cluster.
+    pub fn healing(self) -> Self {
+        Self { is_healing: true, ..self }
+    }
+
+    fn refusal(&self) -> &'static str {
+        if self.is_healing { HEALING } else { EMPTY }
     }
 
     /// Returns the services for `edit_log_port`.
@@ -101,35 +114,38 @@ impl ClusterService for Lobby {
         if state.is_left {
             return Err(Status::unavailable("it is starting"));
         }
+        if self.is_healing && request.get_ref().founds {
+            return Err(Status::failed_precondition(HEALING));
+        }
         state.promises += u64::from(request.get_ref().founds);
         Ok(Response::new(self.answer.clone()))
     }
 
     async fn join(&self, _: Request<JoinRequest>) -> Answered<JoinResponse> {
-        Err(Status::unavailable(EMPTY))
+        Err(Status::unavailable(self.refusal()))
     }
 
     async fn status(&self, _: Request<StatusRequest>) -> Answered<StatusResponse> {
-        Err(Status::failed_precondition(EMPTY))
+        Err(Status::failed_precondition(self.refusal()))
     }
 
     async fn announce(&self, _: Request<AnnounceRequest>) -> Answered<AnnounceResponse> {
-        Err(Status::failed_precondition(EMPTY))
+        Err(Status::failed_precondition(self.refusal()))
     }
 
     async fn transfer_leader(
         &self,
         _: Request<TransferLeaderRequest>,
     ) -> Answered<TransferLeaderResponse> {
-        Err(Status::failed_precondition(EMPTY))
+        Err(Status::failed_precondition(self.refusal()))
     }
 
     async fn kill(&self, _: Request<KillRequest>) -> Answered<KillResponse> {
-        Err(Status::failed_precondition(EMPTY))
+        Err(Status::failed_precondition(self.refusal()))
     }
 
     async fn read_marker(&self, _: Request<ReadMarkerRequest>) -> Answered<ReadMarkerResponse> {
-        Err(Status::failed_precondition(EMPTY))
+        Err(Status::failed_precondition(self.refusal()))
     }
 }
 
@@ -155,7 +171,7 @@ impl Service<http::Request<Body>> for Consensus {
         if let Some(cluster) = route.and_then(called_cluster) {
             self.0.state.lock().called = Some((cluster, Instant::now()));
         }
-        ready(Ok(Status::failed_precondition(EMPTY).into_http()))
+        ready(Ok(Status::failed_precondition(self.0.refusal()).into_http()))
     }
 }
 
@@ -178,5 +194,17 @@ mod tests {
         ask(false).await.unwrap();
         assert!(lobby.leave(before));
         assert!(ask(true).await.is_err());
+    }
+
+    #[tokio::test]
+    async fn a_frontend_that_heals_shows_its_nonce_but_promises_a_founder_nothing() {
+        let join_as = FrontendKind::Follower;
+        let members = MemberSettings { initial: Vec::new(), join_as, absent: None };
+        let lobby = Lobby::new(&Frontend::new(join_as, "h", 9010), &members, 7).healing();
+        let ask = |founds| lobby.survey(Request::new(SurveyRequest { founds, ..<_>::default() }));
+
+        assert_eq!(ask(false).await.unwrap().get_ref().join_nonce, Some(7));
+        assert!(ask(true).await.is_err());
+        assert_eq!(lobby.promises(), 0);
     }
 }
