@@ -66,11 +66,12 @@ pub fn rebuild(options: &RebuildOptions) -> Result<Rebuilt, MaintenanceError> {
     if !path.join("format").exists() {
         return Err(MaintenanceError::NoDirectory(path.clone()));
     }
-    match (&options.from, examine(path, options.from.is_some())?) {
+    let condition = examine(&DataDirectory::open(path)?, options.from.is_some());
+    match (&options.from, condition) {
         (Some(file), Condition::Quarantined(quarantine, applied)) => {
-            from_backup(path, file, Some((&quarantine, applied)))
+            from_backup(&DataDirectory::open(path)?, file, Some((&quarantine, applied)))
         }
-        (Some(file), Condition::Unusable) => from_backup(path, file, None),
+        (Some(file), Condition::Unusable) => from_backup(&DataDirectory::open(path)?, file, None),
         (None, Condition::Quarantined(quarantine, applied)) => {
             from_itself(&options.replay, &quarantine, applied)
         }
@@ -80,10 +81,22 @@ pub fn rebuild(options: &RebuildOptions) -> Result<Rebuilt, MaintenanceError> {
     }
 }
 
+/// Replaces the state of a frontend that heals by that of a backup, even if it looks sound.
+///
+/// # Errors
+/// If the backup is damaged or does not fit the log, or storage fails.
+pub fn replace_state(directory: &DataDirectory, file: &Path) -> Result<Rebuilt, MaintenanceError> {
+    match examine(directory, false) {
+        Condition::Quarantined(quarantine, applied) => {
+            from_backup(directory, file, Some((&quarantine, applied)))
+        }
+        Condition::Sound | Condition::Unusable => from_backup(directory, file, None),
+    }
+}
+
 /// Examines the stored state. With `reads_all`, reads all rows of a state that is not quarantined,
 /// to find damage.
-fn examine(path: &Path, reads_all: bool) -> Result<Condition, MaintenanceError> {
-    let directory = DataDirectory::open(path)?;
+fn examine(directory: &DataDirectory, reads_all: bool) -> Condition {
     let read = || -> Result<Condition, MaintenanceError> {
         let state = StateDirectories::open(&directory.state(), STATE_OPTIONS)?;
         let StateSummary { quarantine, log_id, .. } = StateSummary::read(state.view())?;
@@ -96,7 +109,7 @@ fn examine(path: &Path, reads_all: bool) -> Result<Condition, MaintenanceError> 
         }
         Ok(Condition::Sound)
     };
-    Ok(read().unwrap_or(Condition::Unusable))
+    read().unwrap_or(Condition::Unusable)
 }
 
 fn from_itself(
@@ -180,17 +193,17 @@ fn name_of(directory: &DataDirectory, last: &LogId) -> Result<Option<String>, Ma
 }
 
 fn from_backup(
-    path: &Path,
+    directory: &DataDirectory,
     file: &Path,
     quarantine: Option<(&Quarantine, LogId)>,
 ) -> Result<Rebuilt, MaintenanceError> {
+    let path = directory.path();
     let manifest = read_archive(file, path)?;
     let unfit = |reason: String| MaintenanceError::Unfit {
         file: file.to_owned(),
         path: path.to_owned(),
         reason,
     };
-    let directory = DataDirectory::open(path)?;
     let identity =
         directory.identity()?.ok_or_else(|| MaintenanceError::NoCluster(path.to_owned()))?;
     let log = Log::open(
@@ -202,16 +215,20 @@ fn from_backup(
 
     // The last LSN that an unreadable state has applied is unknown, but it is in the log.
     let applied = quarantine.map(|(_, applied)| applied).or(log.positions().last);
-    let aside = QuarantineMove::begin(&directory, applied.map_or(0, |applied| applied.index))?;
+    let aside = QuarantineMove::begin(directory, applied.map_or(0, |applied| applied.index))?;
     let place = aside.place().to_owned();
     let folder = aside.prepare()?;
     write_state(file, &folder)?;
     let agreed = quarantine.and_then(|(quarantine, _)| quarantine.agreed);
     check_state(&folder, &manifest, agreed)?.map_err(unfit)?;
     aside.prepared()?;
-    if log.positions().last.is_none_or(|own| own.index < last.index) {
-        // The log ends before the new state. Remove all its entries, so that the next one follows
-        // the state, as after the installation of a snapshot.
+    if log.id_at(last.index)? != Some(last) {
+        // The log ends before the new state, or with entries of a former leader that were never
+        // committed. Remove all its entries, so that the next one follows the state, as after the
+        // installation of a snapshot.
+        if let Some(before) = log.id_at(last.index.saturating_sub(1))? {
+            log.truncate_durably(before)?;
+        }
         log.begin_durably(last)?;
         log.commit_durably(last)?;
     }
@@ -240,7 +257,9 @@ fn check_fit(
             last.index, purged.index
         )));
     }
-    if positions.last.is_none_or(|own| own.index < last.index) {
+    // Only a committed entry can contradict the backup.
+    let committed = log.last_committed()?.max(positions.purged);
+    if committed.is_none_or(|own| own.index < last.index) {
         return Ok(Ok(()));
     }
     let own = log.id_at(last.index)?;
