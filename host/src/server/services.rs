@@ -48,6 +48,8 @@ pub(super) struct LocalServices {
     pub health: Health,
     pub report: LatestReport,
     pub log: Log,
+    /// The metrics of healing, as text.
+    pub healing_metrics: String,
     pub connection_limits: Arc<ConnectionLimits>,
     pub tls: Arc<Tls>,
     pub backups: Holds,
@@ -102,6 +104,7 @@ impl FrontendServices for LocalServices {
     fn added_metrics(&self) -> String {
         super::clock::metrics(self.health.cluster())
             + &super::budget::metrics(&self.health)
+            + &self.healing_metrics
             + &call_metrics::metrics(&self.health.cluster().machine().call_figures())
             + &self.live_queries.metrics()
             + &super::scrub::metrics(&self.health)
