@@ -3,7 +3,9 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, Frontend, eventually_within, modules};
+use quorate_tests::{Cluster, Frontend, eventually, eventually_within, modules};
+
+use crate::applications::{ROOT_PASSWORD, publish_as, user_of};
 
 /// Time within which a statement must end. Without a guard, some would run for hours.
 const LIMIT: Duration = Duration::from_secs(15);
@@ -54,6 +56,32 @@ fn many_listings_at_once_do_not_keep_a_client_from_writing() {
             });
         }
         frontend.mariadb().ok("CREATE DATABASE written_meanwhile");
+    });
+}
+
+#[test]
+fn endless_requests_of_one_user_leave_threads_of_a_module_beside_to_the_others() {
+    const LOOPS: usize = 6;
+    let mut cluster = Cluster::start_with(1, Some(modules::KV));
+    let frontend = &mut cluster.frontends[0];
+    publish_as(frontend, modules::FAULTY, "faulty@1.0.0");
+    let root = frontend.mariadb();
+    user_of(&root, "ann", "faulty");
+
+    thread::scope(|scope| {
+        for client in (0..LOOPS).map(|_| frontend.mariadb()) {
+            scope.spawn(move || client.run("SET module = 'faulty'; EVALUATE LOOP").is_ok());
+        }
+        eventually("all loops run or wait", || {
+            let running = root.ok("SHOW PROCESSLIST").text.matches("EVALUATE").count();
+            (running == LOOPS).then_some(())
+        });
+
+        // A loop holds its thread for 30 s.
+        let ann = root.login("ann", ROOT_PASSWORD);
+        let written = ann.run("SET module = 'faulty', query_timeout = 15; PUT a 1");
+        frontend.kill();
+        assert_eq!(written.err(), None);
     });
 }
 
