@@ -1,11 +1,18 @@
-//! Probes, metrics, lists and clients learn whether a frontend has contact with a majority.
+//! Probes, metrics, lists and clients learn whether a frontend can serve.
 
+use std::process::Command;
 use std::time::{Duration, Instant};
 
+use quorate::faults::POISON;
 use quorate_tests::disk_faults::{expose, switch_off, switch_on};
+use quorate_tests::watch::{Watch, lsn_of, query};
 use quorate_tests::writes::create_databases_during;
-use quorate_tests::{Cluster, Frontend, eventually};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, modules};
 use rustix::process::Signal;
+use serde_json::json;
+
+use crate::applications::{seat, seats};
+use crate::subscribe::Subscriber;
 
 const NO_CONTACT: &str = "no contact with a leader that has a majority";
 
@@ -90,15 +97,95 @@ fn a_frontend_that_restarts_alone_is_not_ready_and_admits_only_operators() {
 }
 
 #[test]
+fn a_frontend_that_is_blocked_at_a_command_lets_its_clients_go() {
+    let mut cluster = Cluster::start_with(1, Some(modules::SEATS));
+    cluster.add_prepared("OBSERVER", 0, |it| it.set_environment(POISON, "stall:arsenic"));
+    cluster.wait_whole();
+    wait_all_ready(&cluster);
+    let [leader, observer] = [0, 1].map(|at| &cluster.frontends[at]);
+    let root = leader.mariadb();
+    root.ok("CREATE USER etl IDENTIFIED BY 'secret'");
+    root.ok("ADMIN SET FRONTEND CONFIG ('login_without_majority_seconds' = '1')");
+    let (watch, show) = (watch_seats(observer), json!({"show": "aida"}));
+    let events = seats(observer).follow("").expect("it is allowed");
+    let mut subscriber = Subscriber::start(&[observer, leader], &["--progress"]);
+    subscriber.until(|line| line["kind"] == "progress");
+
+    let poisoned = json!({"show": "aida", "seat": 13, "guest": "arsenic"});
+    assert_eq!(seats(leader).call("reserve", &poisoned).status, 200);
+    let lsn = lsn_of(seats(leader).call("taken", &show).position());
+
+    // The subscriber gets that LSN only from the leader.
+    subscriber.until(|line| line["complete_lsn"].as_u64() >= Some(lsn));
+    let last = events.last().expect("the stream tells why it ends");
+    assert_eq!((&*last.name, &last.data["error"]), ("quorate.error", &json!("NO_LEADER")));
+    assert_eq!(watch.end(), (503, "NO_LEADER".to_owned()));
+
+    // A client that comes back is sent on, and learns nothing about the command of another user.
+    let refused = seats(observer).follow("").expect_err("the observer is still blocked");
+    assert_eq!(refused.error(), (503, "NO_LEADER"));
+    assert!(!refused.body.to_string().contains("ABORT"), "{refused:?}");
+    assert_eq!(seats(observer).call("taken", &show).status, 503);
+    observer.mariadb().error("SELECT * FROM seats.seats", "ERROR 1105 (08S01)");
+
+    // The observer hears the leader, but will never apply this statement.
+    root.ok("DROP USER etl");
+    let etl = observer.mariadb().login("etl", "secret");
+    etl.error("SELECT 1", "only users with the privilege OPERATE");
+}
+
+#[test]
+fn a_frontend_that_may_lack_a_user_does_not_call_the_login_wrong_at_any_port() {
+    // The user `ann` with the password `secret`.
+    const BASIC: &str = "Authorization: Basic YW5uOnNlY3JldA==";
+    const UNKNOWN: &str = "does not know the login";
+    let mut cluster = Cluster::start_with(1, Some(modules::SEATS));
+    cluster.add_observer();
+    cluster.wait_whole();
+    cluster.close("closed");
+    cluster.frontends[1].stop();
+    cluster.frontends[0].mariadb().ok("CREATE USER ann IDENTIFIED BY 'secret'");
+    cluster.frontends[0].kill();
+    cluster.frontends[1].start();
+    let observer = &cluster.frontends[1];
+    wait_probe(observer, 503, NO_CONTACT);
+
+    observer.mariadb().login("ann", "secret").error("SELECT 1", UNKNOWN);
+    let mut sql = Command::new(binary());
+    sql.args(["sql", "--endpoints", &observer.rpc(), "--user", "ann", "SELECT 1"]);
+    Ended::of(sql.env("QUORATE_PASSWORD", "secret")).expect(1, &["(08S01)", UNKNOWN]);
+    let (status, body) = observer.ask_with("POST", "/taken", &format!("{BASIC}\r\n"), "{}");
+    assert!(status == 503 && body.contains(UNKNOWN), "{status} {body}");
+
+    // Users whose login is right may read the metrics here. That must not let everybody in.
+    for login in [BASIC, "Authorization: Bearer qrt_guessed"] {
+        let answer = observer.get_as(&format!("localhost\r\n{login}"), "/metrics");
+        let answer = answer.expect("the frontend serves HTTP");
+        assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");
+    }
+    assert!(observer.get("/metrics").starts_with("HTTP/1.1 401"));
+}
+
+fn watch_seats(frontend: &Frontend) -> Watch {
+    let queries = json!({"it": query("taken", json!({"show": "aida"}))});
+    Watch::open(&seats(frontend), &queries).expect("it is allowed")
+}
+
+#[test]
 fn an_election_leaves_the_other_frontends_ready() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_with(3, Some(modules::SEATS));
     cluster.add_observer();
     cluster.wait_whole();
     wait_all_ready(&cluster);
     let leader = cluster.leader(0);
+    let others = [(leader + 1) % 3, (leader + 2) % 3, 3];
+    let streams = others.map(|at| {
+        let frontend = &cluster.frontends[at];
+        (watch_seats(frontend), seats(frontend).follow("topics=changes").expect("it is allowed"))
+    });
     cluster.frontends[leader].kill();
     let killed = Instant::now();
-    let others = [(leader + 1) % 3, (leader + 2) % 3, 3].map(|at| &cluster.frontends[at]);
+    let others = others.map(|at| &cluster.frontends[at]);
     eventually("the contact with the old leader has run out", || {
         for frontend in others {
             let answer = frontend.get("/readyz");
@@ -106,6 +193,13 @@ fn an_election_leaves_the_other_frontends_ready() {
         }
         (killed.elapsed() > Duration::from_secs(5)).then_some(())
     });
+
+    assert_eq!(seats(others[0]).call("reserve", &seat(1)).status, 200);
+    for (mut watch, mut events) in streams {
+        watch.catch_up();
+        assert_eq!(watch.results["it"], json!({"result": [1]}));
+        assert_eq!(events.next().expect("the stream goes on").name, "changes");
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
@@ -11,7 +11,7 @@ use mysql_common::auth::plugins::mysql_native_password::scramble_native;
 use mysql_common::crypto::encrypt;
 use parking_lot::Mutex;
 use quorate_sql::{AuthMethod, NewPassword};
-use quorate_wire::Failure;
+use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
 
 use crate::access::token::{Claims, Credential, seal};
@@ -34,11 +34,17 @@ struct Source {
     newest: Mutex<Option<Arc<Accounts>>>,
     refreshes: AtomicUsize,
     now_us: AtomicU64,
+    /// True if no leader answers, so that each refresh fails.
+    is_cut_off: AtomicBool,
 }
 
 impl AccountSource for Source {
     fn accounts(&self) -> Arc<Accounts> {
         Arc::clone(&self.applied.lock())
+    }
+
+    fn is_refreshed_since(&self, _: Instant) -> bool {
+        !self.is_cut_off.load(Ordering::Relaxed)
     }
 
     fn refresh(&self) -> BoxFuture<'_, ()> {
@@ -128,6 +134,40 @@ async fn a_change_that_was_acknowledged_counts_everywhere() {
     *source.newest.lock() = Some(Arc::new(changed));
     assert!(logins.with_password("jack", "new", here()).await.is_ok());
     refused(logins.with_password("jack", "secret", here()).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_kind_of_login_is_called_wrong_unless_a_leader_confirms_the_accounts() {
+    // The parts are {"alg":"ES256"} and {"iss":"x"}.
+    const OF_PROVIDER: &str = "eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJ4In0.AA";
+    let accounts = with_jack(Some(NATIVE));
+    let (source, logins) =
+        frontend(&accounts.with_user(1, ("root", "%"), verifier(Some(NATIVE), "closed"), &[1]));
+    let jack = logins.with_password("jack", "secret", here()).await.unwrap();
+    let forged = format!("{}~7", logins.issue(&jack).await.unwrap().0);
+    let (acting, scramble) = (access::ActingToken::parse(&forged).unwrap(), Scramble::random());
+
+    for (is_cut_off, code) in [(true, errors::NO_LEADER), (false, errors::ACCESS_DENIED)] {
+        source.is_cut_off.store(is_cut_off, Ordering::Relaxed);
+        let attempt = logins.begin("jill", here()).await.unwrap();
+        let refusals = [
+            attempt.with_answer(scramble, &[7; 20]).await.unwrap_err(),
+            logins.with_password("jill", "secret", here()).await.unwrap_err(),
+            logins.with_password("jack", "newer", here()).await.unwrap_err(),
+            logins.with_token("qrt_x", here()).await.unwrap_err(),
+            logins.with_token(OF_PROVIDER, here()).await.unwrap_err(),
+            logins.with_certificate("jill", here()).await.unwrap_err(),
+            logins.with_acting_token(acting, here()).await.unwrap_err(),
+            logins.named_user(&jack, "jill", here()).await.unwrap_err(),
+        ];
+        for (kind, refusal) in refusals.iter().enumerate() {
+            assert!(code.is(refusal), "kind {kind}: {refusal}");
+        }
+
+        // A client without credentials must be asked for them, and known ones still work.
+        refused(logins.anonymous(here()).await);
+        assert!(logins.with_password("jack", "secret", here()).await.is_ok());
+    }
 }
 
 #[tokio::test]

@@ -178,6 +178,18 @@ async fn known_keys_outlast_every_failure_of_the_provider_and_a_restart() {
 }
 
 #[tokio::test]
+async fn an_unknown_key_is_not_called_wrong_while_the_provider_gives_no_keys() {
+    let site = Site::start(&[]).await;
+    site.log_in(json!({})).await.unwrap();
+    let token = Key::new("new").sign(&site.claims(json!({})));
+    assert_eq!(site.restarted().with_token(&token, ADDRESS).await.unwrap_err().code, 1045);
+
+    *site.provider.document.lock() = json!({ "jwks_uri": format!("{}/error", site.issuer) });
+    let doubt = site.restarted().with_token(&token, ADDRESS).await.unwrap_err();
+    assert_eq!((doubt.code, doubt.sqlstate.as_str()), (1105, "08S01"), "{doubt}");
+}
+
+#[tokio::test]
 async fn keys_in_the_properties_need_no_provider() {
     let key = Key::new("own");
     let site = Site::start(&[("jwks", &json!({ "keys": [key.jwk] }).to_string())]).await;
