@@ -149,6 +149,7 @@ impl Barrier {
                                accept old data with SET read_consistency = 'session'";
                 Err(Failure::of(errors::NO_LEADER, message))
             }
+            failure = self.cluster.outage().dismissal() => Err(failure),
         }
     }
 

@@ -19,6 +19,7 @@ mod subscriber;
 mod turns;
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -41,8 +42,7 @@ use crate::session::Subscription;
 /// Maximum memory of all live queries, with their results and read sets. One user can have three
 /// quarters.
 const MEMORY_BYTES_MAX: usize = 256 << 20;
-/// The interval at which a module's task checks that this frontend still gets the log, and drops
-/// the runs that no stream has.
+/// The interval at which a module's task drops the runs that no stream has.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The live queries of this frontend.
@@ -197,35 +197,22 @@ async fn follow_commits(watched: Weak<WatchedModule>, cluster: Cluster, stop: Ca
     let mut applied = cluster.machine().subscribe();
     let mut checks = interval(CHECK_INTERVAL);
     checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ended = pin!(cluster.outage().end_of_streams(&stop));
     let failure = loop {
         let is_check = tokio::select! {
             Ok(()) = applied.changed() => false,
             _ = checks.tick() => true,
-            () = stop.cancelled() => {
-                let message = "this frontend is stopping; continue with another one";
-                break Failure::of(errors::SHUTTING_DOWN, message);
-            }
+            failure = &mut ended => break failure,
         };
         let Some(module) = watched.upgrade() else { return };
         module.cache.lock().catch_up();
 
         if is_check {
             module.cache.lock().drop_unused();
-            if let Err(failure) = check_log(&cluster) {
-                break failure;
-            }
         }
     };
     if let Some(module) = watched.upgrade() {
         module.failure.get_or_init(|| failure);
         module.alarm.send_replace(());
     }
-}
-
-/// Fails if this frontend learns of no more writes, so that its results would be stale for good.
-fn check_log(cluster: &Cluster) -> Result<(), Failure> {
-    cluster.machine().usable()?;
-    cluster.node().log_problem().map_or(Ok(()), |problem| {
-        Err(Failure::of(errors::NO_LEADER, format!("{problem}; continue with another frontend")))
-    })
 }

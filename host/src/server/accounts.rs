@@ -59,7 +59,10 @@ impl AccountSource for AppliedAccounts {
     fn age(&self) -> Option<Duration> {
         let contact = self.cluster.node().contact();
         let refreshed = self.refreshed.lock().map(|at| at.elapsed());
-        contact.has_begun.then_some(contact.silence).into_iter().chain(refreshed).min()
+
+        // A frontend that applies no entries still hears its leader.
+        let behind = contact.silence.max(self.cluster.outage().duration());
+        contact.has_begun.then_some(behind).into_iter().chain(refreshed).min()
     }
 
     fn age_max(&self) -> Option<Duration> {

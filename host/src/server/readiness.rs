@@ -3,6 +3,10 @@
 //! Some faults make a frontend only worse than the others: it lags in time, or does not see a
 //! folder. They count only while a majority of the voters is healthy. If all frontends have such a
 //! fault, all stay ready, because clients have no better choice.
+//!
+//! The same reasons end streams and waiting requests, through [`Outage`](crate::cluster::Outage),
+//! once they have lasted longer than an election. Two reasons end none, because the frontend still
+//! serves: the delay of a stop, and a folder that it does not see.
 
 mod lag;
 
@@ -26,6 +30,11 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 /// The usual fsync from which a voter is no better choice: an entry may wait for several.
 const HEALTHY_SYNC_MAX: Duration = Duration::from_millis(400);
+/// The lag from which a frontend lets its clients go, if they have a better choice. It is far above
+/// [`LAG_MAX`], because thousands of streams would move after each hiccup of a disk.
+const DISMISSAL_LAG: Duration = Duration::from_secs(10);
+/// The reason of a frontend that is blocked, stalled or quarantined, without its details.
+const NOT_APPLYING: &str = "does not apply entries";
 
 /// The parts of a running frontend on which its readiness depends.
 #[derive(Clone)]
@@ -63,6 +72,9 @@ impl Readiness {
     /// Returns the reason why the frontend is not ready, if there is one. Details follow a colon.
     pub fn problem(&self) -> Option<String> {
         let status = self.health.status();
+        if status.is_leaving {
+            return Some("shutting down".to_owned());
+        }
         if let Some(outage) = self.outage(&status) {
             return Some(outage);
         }
@@ -81,7 +93,11 @@ impl Readiness {
         loop {
             let (status, node) = (self.health.status(), self.health.cluster().node());
             let leader_lsn = node.leader_lsn();
-            if self.outage(&status).is_some() {
+            let outage = self.outage(&status);
+            self.health.cluster().outage().note(outage.is_some());
+            if let Some(reason) = outage {
+                self.dismiss_if_lasting(&status, &reason);
+
                 let mut findings = self.findings.lock();
                 (findings.has_caught_up, goal_lsn) = (false, None);
                 if findings.handicap.is_none() {
@@ -93,6 +109,11 @@ impl Readiness {
                 self.findings.lock().has_caught_up = has_caught_up;
 
                 let is_lagging = lag.note(status.applied_lsn, leader_lsn, Instant::now());
+                let is_far_behind = lag.at(Instant::now()) >= DISMISSAL_LAG;
+                if is_far_behind && self.findings.lock().handicap.is_some() {
+                    self.health.cluster().outage().dismiss_clients("far behind the leader");
+                }
+
                 let fault = self.fault(&status, is_lagging);
                 if fault.is_none() {
                     self.findings.lock().handicap = None;
@@ -103,6 +124,22 @@ impl Readiness {
                 }
             }
             sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    /// Lets the clients go, unless the outage may be over before they have reached another
+    /// frontend. A module that compiles causes such a short one.
+    fn dismiss_if_lasting(&self, status: &StatusResponse, reason: &str) {
+        let cluster = self.health.cluster();
+
+        // The node reports a log that does not arrive only after the same time.
+        let is_lasting = cluster.outage().duration() >= cluster.node().contact().limit
+            || cluster.node().log_problem().is_some()
+            || cluster.machine().usable().is_err();
+        if is_lasting {
+            // The details of a stall describe the command of another user.
+            let reason = if status.stalled.is_empty() { reason } else { NOT_APPLYING };
+            cluster.outage().dismiss_clients(reason);
         }
     }
 
@@ -149,11 +186,8 @@ impl Readiness {
 
     /// Returns the reason why requests would fail here, whatever the state of the others is.
     fn outage(&self, status: &StatusResponse) -> Option<String> {
-        if status.is_leaving {
-            return Some("shutting down".to_owned());
-        }
         if !status.stalled.is_empty() {
-            return Some(format!("does not apply entries: {}", status.stalled));
+            return Some(format!("{NOT_APPLYING}: {}", status.stalled));
         }
         if status.snapshot_bytes_total > 0 {
             return Some(format!(

@@ -51,6 +51,7 @@ pub mod health;
 mod kill;
 pub mod membership;
 pub mod modules;
+mod outage;
 pub mod service;
 mod time;
 pub mod upgrade;
@@ -68,6 +69,7 @@ pub use membership::Operations;
 use membership::dispute::Dispute;
 use membership::initial::Turns;
 use modules::shares::Shares;
+pub use outage::Outage;
 use quorate_wire::{Failure, errors};
 use tokio::sync::{RwLock, RwLockWriteGuard};
 use tokio::task::JoinError;
@@ -119,6 +121,7 @@ struct Inner {
     dispute: Dispute,
     turns: Turns,
     shares: Shares,
+    outage: Outage,
     /// Locked for reading by each installation of a module that runs on this frontend.
     installations: RwLock<()>,
     /// Cancelled when a leader has called, or the others were asked and have not objected.
@@ -143,6 +146,7 @@ impl Cluster {
             dispute: Dispute::default(),
             turns: Turns::default(),
             shares: Shares::default(),
+            outage: Outage::default(),
             installations: RwLock::default(),
             checked: CancellationToken::new(),
             identity,
@@ -178,6 +182,11 @@ impl Cluster {
     /// The Raft node.
     pub fn node(&self) -> &Node {
         &self.inner.node
+    }
+
+    /// The means by which this frontend lets its clients go while it cannot serve.
+    pub fn outage(&self) -> &Outage {
+        &self.inner.outage
     }
 
     /// The clock, name resolution and configuration that this frontend uses.

@@ -33,13 +33,17 @@ impl LagWatch {
         }
         self.samples.retain(|(lsn, _)| *lsn > own_lsn);
 
-        let lag = self.samples.front().map_or(Duration::ZERO, |(_, at)| now.duration_since(*at));
         let limit = if self.lagged.is_some() { LAG_MAX / 2 } else { LAG_MAX };
-        if lag >= limit {
+        if self.at(now) >= limit {
             self.lagged = Some(now);
         }
         self.lagged.take_if(|at| now.duration_since(*at) >= RECOVERY_TIME);
         self.lagged.is_some()
+    }
+
+    /// Returns the lag by the LSNs that were noted last.
+    pub fn at(&self, now: Instant) -> Duration {
+        self.samples.front().map_or(Duration::ZERO, |(_, at)| now.duration_since(*at))
     }
 }
 

@@ -16,8 +16,7 @@ use tokio_util::sync::CancellationToken;
 use self::window::{Window, Windows};
 use super::blocking;
 use super::stream_places::StreamPlace;
-use super::subscribe::LogProblem;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Outage};
 use crate::query::Memory;
 use crate::session::{LiveBatch, LiveEvent, Messages};
 use crate::state_machine::{CHANGE_FEED, ChangeCursor, ChangesError, Machine, MachineView};
@@ -37,7 +36,7 @@ pub struct LiveEvents(Arc<Shared>);
 
 struct Shared {
     machine: Machine,
-    log_problem: LogProblem,
+    outage: Outage,
     stop: CancellationToken,
     memory: Arc<Memory>,
     readers: Semaphore,
@@ -46,10 +45,9 @@ struct Shared {
 
 impl LiveEvents {
     pub fn of(cluster: &Cluster, clients: &Arc<Memory>, stop: CancellationToken) -> Self {
-        let asked = cluster.clone();
         Self(Arc::new(Shared {
             machine: cluster.machine().clone(),
-            log_problem: Arc::new(move || asked.node().log_problem()),
+            outage: cluster.outage().clone(),
             stop,
             memory: clients.part("memory for live events", MEMORY_BYTES_MAX, 0),
             readers: Semaphore::new(READERS_MAX),

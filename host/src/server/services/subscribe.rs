@@ -20,7 +20,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::blocking;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Outage};
 use crate::proto::client::{SubscribeRequest, SubscribeResponse, subscribe_request};
 use crate::state_machine::{CHANGE_FEED, ChangeCursor, ChangesError, Machine, MachineView};
 use crate::types::{ClusterId, Generation, LogPosition, Lsn};
@@ -31,25 +31,21 @@ const SUBSCRIPTIONS_MAX: usize = 64;
 /// one.
 const MESSAGES_MAX: usize = 4;
 
-/// Returns the reason why this frontend learns of no more entries, if there is one.
-pub type LogProblem = Arc<dyn Fn() -> Option<String> + Send + Sync>;
-
 /// Starts the subscriptions of clients to this frontend's change feed, and limits their number.
 pub struct Subscriptions {
     machine: Machine,
-    log_problem: LogProblem,
+    outage: Outage,
     free: Arc<Semaphore>,
     stop: CancellationToken,
 }
 
 impl Subscriptions {
     pub fn of(cluster: &Cluster, stop: CancellationToken) -> Self {
-        let asked = cluster.clone();
-        Self::new(cluster.machine().clone(), Arc::new(move || asked.node().log_problem()), stop)
+        Self::new(cluster.machine().clone(), cluster.outage().clone(), stop)
     }
 
-    fn new(machine: Machine, log_problem: LogProblem, stop: CancellationToken) -> Self {
-        Self { machine, log_problem, free: Arc::new(Semaphore::new(SUBSCRIPTIONS_MAX)), stop }
+    fn new(machine: Machine, outage: Outage, stop: CancellationToken) -> Self {
+        Self { machine, outage, free: Arc::new(Semaphore::new(SUBSCRIPTIONS_MAX)), stop }
     }
 
     /// Starts a subscription. Returns an error if the request is not valid, if there are
@@ -68,7 +64,7 @@ impl Subscriptions {
         let cursor = blocking(move || start(&view, &request)).await?;
         let (messages, receiver) = mpsc::channel(MESSAGES_MAX);
         let (ended, end) = oneshot::channel();
-        let (source, stop) = ((self.machine.clone(), self.log_problem.clone()), self.stop.clone());
+        let (source, stop) = ((self.machine.clone(), self.outage.clone()), self.stop.clone());
         let feeding = async move {
             let failure = Feed::new(source, stop, filter, cursor, messages).run().await;
             if let Some(failure) = failure {

@@ -20,7 +20,7 @@ const WINDOW_BYTES: usize = 4 << 20;
 const READ_BYTES: usize = 1 << 20;
 /// The time between two heartbeats. Proxies close a silent connection after 30 or 60 seconds.
 const HEARTBEAT: Duration = Duration::from_secs(10);
-/// The time after which the task checks that this frontend still gets the log.
+/// The time after which the task checks whether it has subscribers, and a heartbeat is due.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The least pause between two reads, so that a busy cluster sends several events at once.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
@@ -117,10 +117,7 @@ impl Windows {
         tokio::spawn(async move {
             let ended = tokio::select! {
                 ended = fill(&shared, &module, &window, now) => ended,
-                () = shared.stop.cancelled() => {
-                    let message = "this frontend is stopping; continue with another one";
-                    Err(Failure::of(errors::SHUTTING_DOWN, message))
-                }
+                failure = shared.outage.end_of_streams(&shared.stop) => Err(failure),
             };
             if let Err(failure) = ended {
                 shared.windows.0.lock().remove(&module);
@@ -153,9 +150,6 @@ async fn fill(
         let (lsn, mut events) = (*applied.borrow_and_update(), Vec::new());
         if cursor.lsn <= lsn {
             (events, cursor) = blocking(shared.reader(module, cursor, READ_BYTES)).await?;
-        } else if let Some(problem) = (shared.log_problem)() {
-            let message = format!("{problem}; continue with another frontend");
-            return Err(Failure::of(errors::NO_LEADER, message));
         }
         // After a change of the accounts or of the module, subscribers check their privileges.
         let view = machine.view();

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::message::Filter;
 use super::{blocking, failed, refused};
+use crate::cluster::Outage;
 use crate::proto::client::{Change, SubscribeResponse};
 use crate::state_machine::{ChangeCursor, EntryChanges, Machine};
 use crate::types::Lsn;
@@ -33,7 +34,7 @@ const MESSAGE_BYTES: usize = 256 << 10;
 
 pub struct Feed {
     machine: Machine,
-    log_problem: super::LogProblem,
+    outage: Outage,
     applied: watch::Receiver<Lsn>,
     stop: CancellationToken,
     filter: Filter,
@@ -48,14 +49,14 @@ type End = Option<Failure>;
 
 impl Feed {
     pub fn new(
-        (machine, log_problem): (Machine, super::LogProblem),
+        (machine, outage): (Machine, Outage),
         stop: CancellationToken,
         filter: Filter,
         cursor: ChangeCursor,
         messages: Sender<SubscribeResponse>,
     ) -> Self {
         let applied = machine.subscribe();
-        Self { machine, log_problem, applied, stop, filter, cursor, messages, told: Instant::now() }
+        Self { machine, outage, applied, stop, filter, cursor, messages, told: Instant::now() }
     }
 
     /// Runs the subscription. Returns the error with which it ended, or `None` if the client has
@@ -109,6 +110,7 @@ impl Feed {
     }
 
     async fn read(&mut self) -> Result<Vec<EntryChanges>, End> {
+        self.machine.usable().map_err(Some)?;
         let (view, mut cursor) = (self.machine.view(), self.cursor);
         let read = blocking(move || {
             let entries = view.changes(&mut cursor, READ_ROWS, READ_BYTES).map_err(failed)?;
@@ -162,7 +164,7 @@ impl Feed {
         let sending = timeout(STALL_TIMEOUT, self.messages.send(response));
         tokio::select! {
             biased;
-            () = self.stop.cancelled() => Err(Some(stopping())),
+            () = self.stop.cancelled() => Err(Some(Outage::stopping())),
             sent = sending => match sent {
                 Ok(Ok(())) => Ok(()),
                 Ok(Err(_)) => Err(None),
@@ -182,31 +184,25 @@ impl Feed {
     async fn wait(&mut self, until: Option<Instant>) -> Result<(), End> {
         let heartbeat = self.told + HEARTBEAT;
         let until = until.map_or(heartbeat, |until| until.min(heartbeat));
+
+        // The changes that this frontend has are still sent in an outage, because no other frontend
+        // may be left. After them, a client would take heartbeats for a sign that nothing happens.
+        let has_sent_all = self.machine.lsn() < self.cursor.lsn;
         tokio::select! {
             biased;
-            () = self.stop.cancelled() => return Err(Some(stopping())),
+            () = self.stop.cancelled() => return Err(Some(Outage::stopping())),
+            failure = self.outage.dismissal(), if has_sent_all => return Err(Some(failure)),
             () = self.messages.closed() => return Err(None),
             () = sleep_until(until) => {}
             changed = self.applied.changed() => {
                 if changed.is_err() {
-                    return Err(Some(stopping()));
+                    return Err(Some(Outage::stopping()));
                 }
             }
         }
         if Instant::now() >= heartbeat {
             self.tell(Vec::new(), self.cursor.complete()).await?;
-            // A client would take further messages for a sign that nothing happens.
-            if self.machine.lsn() < self.cursor.lsn
-                && let Some(problem) = (self.log_problem)()
-            {
-                let message = format!("{problem}; continue with another frontend");
-                return Err(Some(Failure::of(errors::NO_LEADER, message)));
-            }
         }
         Ok(())
     }
-}
-
-fn stopping() -> Failure {
-    Failure::of(errors::SHUTTING_DOWN, "this frontend is stopping; continue with another one")
 }

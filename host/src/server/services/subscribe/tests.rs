@@ -29,7 +29,7 @@ impl Cluster {
         let state = Arc::new(MemoryState::new());
         let (machine, applier) = Machine::open(state, Runtime::without_engine()).unwrap();
         let subscriptions =
-            Subscriptions::new(machine, Arc::new(|| None), CancellationToken::new());
+            Subscriptions::new(machine, Outage::default(), CancellationToken::new());
         let mut cluster = Self { subscriptions, applier, next: 0 };
         cluster.apply(EntryPayload::Blank);
         let frontend = Frontend::new(FrontendKind::Follower, "h", 9010);
@@ -288,6 +288,23 @@ async fn a_frontend_that_stops_says_so() {
     let end = failure(&mut stream).await;
     assert_eq!(end.code, 1053);
     assert!(end.message.contains("is stopping"), "{end}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_frontend_that_cannot_serve_sends_the_changes_that_it_has_and_then_says_so() {
+    let mut cluster = Cluster::founded();
+    let a = cluster.set("a", "1");
+    let outage = cluster.subscriptions.outage.clone();
+    tokio::spawn(async move {
+        loop {
+            outage.dismiss_clients("it is blocked");
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    });
+
+    let mut stream = cluster.subscribe(Start::AfterLsn(a - 1)).await.unwrap();
+    assert_eq!(names(&until(&mut stream, a).await.0), format!("{a} a"));
+    assert!(errors::NO_LEADER.is(&failure(&mut stream).await));
 }
 
 #[tokio::test(start_paused = true)]
