@@ -3,7 +3,8 @@
 //! [`Logins`] belongs to a frontend, and all servers for clients use it. It looks accounts up in
 //! the replicated state, which may be a little behind the leader's. So it refuses nobody before it
 //! has looked into a refreshed state: a user can log in everywhere as soon as `CREATE USER` is
-//! answered.
+//! answered. If the refresh fails, the client gets error 1105 instead of 1045, and can try another
+//! frontend.
 //!
 //! Clients with a password or a token in clear text (gRPC, HTTP) need a single call. MySQL clients
 //! answer a random number instead, with one of two methods ([`Attempt`]):
@@ -247,7 +248,7 @@ impl Logins {
             return Box::pin(self.with_provider_token(token, address)).await;
         }
         let find = |accounts: &Accounts| self.find_token(accounts, token, address);
-        self.look_up_confirmed(find).await?.ok_or_else(|| {
+        self.look_up_recent(find).await?.ok_or_else(|| {
             let address = address.to_canonical();
             self.refuse(format!(
                 "Access denied for '{address}': the token is unknown, has expired, or belongs to a \
@@ -262,7 +263,7 @@ impl Logins {
     /// 1045 if there is no such user who can log in from this address.
     pub async fn with_certificate(&self, name: &str, address: IpAddr) -> Result<Login, Failure> {
         let find = |accounts: &Accounts| login(accounts, accounts.match_user(name, address)?);
-        self.look_up_confirmed(find).await?.ok_or_else(|| {
+        self.look_up_recent(find).await?.ok_or_else(|| {
             let shown = &name[..name.floor_char_boundary(USER_BYTES_MAX)];
             let address = address.to_canonical();
             self.refuse(format!(
@@ -282,7 +283,12 @@ impl Logins {
             true => login_by_password(accounts, ROOT_USER),
             false => None,
         };
-        self.look_up_recent(find).await?.ok_or_else(|| self.deny("", address, false))
+        let found = match self.look_up_recent(find).await {
+            // Browsers and many libraries send their credentials only after this refusal.
+            Err(_) if !self.accounts().is_open() => None,
+            found => found?,
+        };
+        found.ok_or_else(|| self.deny("", address, false))
     }
 
     /// Returns a token with which the client of a login can log in again for a limited time,
@@ -385,27 +391,44 @@ impl Logins {
         Arc::clone(&self.workers).acquire_owned().await.ok()
     }
 
-    /// Looks something up in the applied state, and if it is not there, in a refreshed one.
-    async fn look_up<T>(&self, find: impl Fn(&Accounts) -> Option<T>) -> Option<T> {
+    /// Looks something up in the applied state, and if it is not there, in a refreshed one. Fails
+    /// if it is missing and the [`refresh`](Self::refresh) has failed.
+    async fn look_up<T>(
+        &self,
+        find: impl Fn(&Accounts) -> Option<T>,
+    ) -> Result<Option<T>, Failure> {
         let found = find(&self.accounts());
         if found.is_some() {
-            return found;
+            return Ok(found);
         }
-        self.refresh().await;
-        find(&self.accounts())
+        let refreshed = self.refresh().await;
+        match find(&self.accounts()) {
+            None => refreshed.map(|()| None),
+            found => Ok(found),
+        }
     }
 
     /// Applies everything that was acknowledged before the call. Callers share a refresh that has
     /// not begun yet, so strangers cannot keep the leader busy.
-    async fn refresh(&self) {
+    ///
+    /// # Errors
+    /// The error that takes the place of a refusal. A program gives up for good if it hears that
+    /// its login is wrong.
+    async fn refresh(&self) -> Result<(), Failure> {
         let called = Instant::now();
         let mut refreshed = self.refreshed.lock().await;
-        if refreshed.is_some_and(|begin| begin > called) {
-            return;
+        if refreshed.is_none_or(|begin| begin <= called) {
+            let begin = Instant::now();
+            self.source.refresh().await;
+            *refreshed = Some(begin);
         }
-        let begin = Instant::now();
-        self.source.refresh().await;
-        *refreshed = Some(begin);
+        if self.source.is_refreshed_since(called) {
+            return Ok(());
+        }
+        let message = "this frontend does not know the login, but may lack the newest accounts, \
+                       because it has not caught up with a leader. Use another frontend, or try \
+                       again later";
+        Err(Failure::of(errors::NO_LEADER, message))
     }
 
     /// Returns the login of a client with a token, if the token is valid at this address. The user

@@ -37,7 +37,7 @@ impl Logins {
     /// acknowledged the grant.
     pub(crate) async fn acts_for_others(&self, actor: &Login) -> bool {
         let find = |accounts: &Accounts| accounts.acts_for_others(&actor.caller).then_some(());
-        self.look_up(find).await.is_some()
+        matches!(self.look_up(find).await, Ok(Some(())))
     }
 
     /// Returns the number of the user whom an actor names.
@@ -53,7 +53,7 @@ impl Logins {
         let find = |accounts: &Accounts| {
             accounts.match_user(name, address).filter(|id| accounts.may_act_for(&actor.caller, *id))
         };
-        self.look_up(find).await.ok_or_else(|| {
+        self.look_up(find).await?.ok_or_else(|| {
             let name = without_token(name);
             let name = &name[..name.floor_char_boundary(USER_BYTES_MAX)];
             self.refuse(format!(

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{Failure, errors};
-use tokio::time::Instant;
 
 use super::{Login, Logins};
 use crate::state_machine::Accounts;
@@ -29,51 +28,40 @@ impl Logins {
     /// # Errors
     /// 1105 if no leader answers.
     pub(super) async fn require_recent(&self) -> Result<(), Failure> {
-        self.refresh().await;
-        let Some(limit) = self.exceeded() else { return Ok(()) };
-        let message = format!(
-            "this frontend has had no contact with a leader that has a majority in the last {} s, \
-             so its accounts may be out of date, and only users with the privilege OPERATE can log \
-             in. Use another frontend, or try again later. The key \
-             login_without_majority_seconds sets this time",
-            limit.as_secs()
-        );
-        Err(Failure::of(errors::NO_LEADER, message))
+        // The age tells whether the refresh has helped.
+        let _ = self.refresh().await;
+        self.exceeded().map_or(Ok(()), |limit| Err(too_old(limit)))
     }
 
-    /// Works as [`look_up_recent`](Self::look_up_recent), for a token or a certificate. Its client
-    /// is a program, which gives up for good if it hears that its login is wrong.
-    ///
-    /// # Errors
-    /// Also fails if the login is unknown here, and no leader has confirmed that.
-    pub(super) async fn look_up_confirmed(
-        &self,
-        find: impl Fn(&Accounts) -> Option<Login>,
-    ) -> Result<Option<Login>, Failure> {
-        let asked = Instant::now();
-        let found = self.look_up_recent(find).await?;
-        if found.is_none() && !self.source.is_refreshed_since(asked) {
-            let message = "this frontend does not know the login, but may lack the newest \
-                           accounts, because it has not caught up with a leader. Use another \
-                           frontend, or try again later";
-            return Err(Failure::of(errors::NO_LEADER, message));
-        }
-        Ok(found)
+    /// Returns whether a login has failed only for the age of the accounts, by which it was right.
+    /// The code does not tell, because a login that is unknown here gets the same one.
+    pub(crate) fn is_only_too_old(&self, failure: &Failure) -> bool {
+        self.source.age_max().is_some_and(|limit| *failure == too_old(limit))
     }
 
     /// Looks a login up in accounts that are recent enough for it.
     ///
     /// # Errors
-    /// As for [`require_recent`](Self::require_recent).
+    /// As for [`look_up`](Self::look_up) and [`require_recent`](Self::require_recent).
     pub(super) async fn look_up_recent(
         &self,
         find: impl Fn(&Accounts) -> Option<Login>,
     ) -> Result<Option<Login>, Failure> {
-        let found = self.look_up(&find).await;
+        let found = self.look_up(&find).await?;
         if found.as_ref().is_none_or(|login| self.admits(login)) {
             return Ok(found);
         }
         self.require_recent().await?;
         Ok(find(&self.accounts()))
     }
+}
+
+fn too_old(limit: Duration) -> Failure {
+    let message = format!(
+        "this frontend has not kept up with a leader that has a majority in the last {} s, so its \
+         accounts may be out of date, and only users with the privilege OPERATE can log in. Use \
+         another frontend, or try again later. The key login_without_majority_seconds sets this time",
+        limit.as_secs()
+    );
+    Failure::of(errors::NO_LEADER, message)
 }

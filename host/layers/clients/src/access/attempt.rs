@@ -124,10 +124,10 @@ impl<'a> Attempt<'a> {
 
     async fn verify(&self, evidence: Evidence<'_>) -> Result<Login, Failure> {
         let Self { logins, name, address, .. } = self;
-        let mut checked = None;
+        let (mut checked, mut refreshed) = (None, Ok(()));
         for is_fresh in [false, true] {
             if is_fresh {
-                logins.refresh().await;
+                refreshed = logins.refresh().await;
             }
             let accounts = logins.accounts();
             let token = evidence.text().unwrap_or_default();
@@ -156,6 +156,7 @@ impl<'a> Attempt<'a> {
             }
             checked = Some(candidate);
         }
+        refreshed?;
         Err(logins.deny(name, *address, !matches!(evidence, Evidence::Password([]))))
     }
 

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use quorate_wire::Failure;
+use quorate_wire::{Failure, errors};
 
 use super::providers::{JWT_BYTES_MAX, Jwt, PAUSE, Providers, Refusal};
 use super::{Login, Logins, ProviderToken};
@@ -56,7 +56,7 @@ impl Logins {
         if let Some(login) = self.find_external(&token).ok().filter(|login| self.admits(login)) {
             return Ok(login);
         }
-        self.refresh().await;
+        let refreshed = self.refresh().await;
         let mut found = self.find_external(&token);
         if let Err(Refusal { lacks_key: Some(id), .. }) = found {
             self.providers.renew(id, PAUSE).await;
@@ -66,7 +66,20 @@ impl Logins {
             self.require_recent().await?;
             found = self.find_external(&token);
         }
-        found.map_err(|refusal| refuse(refusal.reason))
+
+        let Refusal { reason, lacks_key } = match found {
+            Ok(login) => return Ok(login),
+            Err(refusal) => refusal,
+        };
+        refreshed?;
+        if lacks_key.is_some_and(|id| self.providers.may_lack_keys(id)) {
+            let message = format!(
+                "this frontend cannot get the newest keys of the provider, and by its old ones \
+                 {reason}. Use another frontend, or try again later"
+            );
+            return Err(Failure::of(errors::NO_LEADER, message));
+        }
+        Err(refuse(reason))
     }
 
     fn find_external(&self, token: &Jwt<'_>) -> Result<Login, Refusal> {

@@ -65,6 +65,8 @@ struct KeyFetch {
     /// The properties by which the provider was called.
     properties: Properties,
     failure: Option<String>,
+    /// True if the state has the set of keys that the provider has published, even an empty one.
+    is_stored: bool,
 }
 
 impl Providers {
@@ -111,8 +113,8 @@ impl Providers {
         let source = Arc::clone(&self.source);
         // The fetch goes on if the client leaves. Otherwise clients could prevent each one.
         let fetch = tokio::spawn(async move {
-            let failure = read(&*source, id, &integration).await.err();
-            contact.note(integration, failure.map(|error| format!("{error:#}")));
+            let fetched = read(&*source, id, &integration).await;
+            contact.note(integration, fetched);
             drop(turn);
         });
         // A panic is in the log, and the keys stay as they are.
@@ -128,11 +130,18 @@ impl Providers {
         let contact = Arc::clone(self.contacts.lock().get(&id)?);
         contact.last.lock().as_ref()?.failure.clone()
     }
+
+    /// Returns whether that attempt has left it open which keys the provider has.
+    pub(super) fn may_lack_keys(&self, id: u64) -> bool {
+        self.contact(id).last.lock().as_ref().is_some_and(|last| !last.is_stored)
+    }
 }
 
 impl Contact {
     /// Records the end of a fetch. Logs the beginning and the end of a series of failures.
-    fn note(&self, Integration { name, properties, .. }: Integration, failure: Option<String>) {
+    fn note(&self, Integration { name, properties, .. }: Integration, fetched: Fetched) {
+        let is_stored = fetched.is_ok();
+        let failure = fetched.flatten().err().map(|error| format!("{error:#}"));
         let mut last = self.last.lock();
         match (&failure, last.as_ref().is_some_and(|last| last.failure.is_some())) {
             (Some(reason), false) => crate::logging::warn!(
@@ -143,18 +152,22 @@ impl Contact {
             (None, true) => crate::logging::info!(integration = name, "the provider answers again"),
             _ => {}
         }
-        *last = Some(KeyFetch { ended: Instant::now(), properties, failure });
+        *last = Some(KeyFetch { ended: Instant::now(), properties, failure, is_stored });
     }
 }
 
-async fn read(source: &dyn AccountSource, id: u64, old: &Integration) -> anyhow::Result<()> {
+/// The outer error says that the state may lack the provider's keys, and the inner one that none of
+/// these keys is usable.
+type Fetched = anyhow::Result<anyhow::Result<()>>;
+
+async fn read(source: &dyn AccountSource, id: u64, old: &Integration) -> Fetched {
     let published = calls::read(Settings(&old.properties)).await?;
     // A set without keys is reported, and counts all the same: the provider has withdrawn them.
     let usable = keys::require_one(&published.keys);
     if published == old.published {
-        return usable;
+        return Ok(usable);
     }
     let run = source.run(ExternalCommand::Publish { id, version: old.version, published }).await;
     run.map_err(|failure| anyhow::anyhow!("the keys cannot be replicated: {}", failure.message))?;
-    usable
+    Ok(usable)
 }

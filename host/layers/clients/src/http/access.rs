@@ -69,7 +69,7 @@ async fn user(
     if request.uri.path() == METRICS {
         return match login {
             // The credentials are right by the accounts here. Monitoring must see the outage.
-            Err(failure) if errors::NO_LEADER.is(&failure) => Ok(Caller::NOBODY),
+            Err(failure) if services.logins().is_only_too_old(&failure) => Ok(Caller::NOBODY),
             login => login.map(|login| login.caller.clone()),
         };
     }
