@@ -31,7 +31,7 @@ use tokio::time::{Instant, timeout_at};
 use self::beside::Pages;
 use self::costly::Costly;
 pub use self::costly::Gauge;
-use self::queue::{Queue, THREADS, Work};
+use self::queue::{Queue, THREADS, ThreadCounts, Work};
 use crate::raft::ExecutionMode;
 use crate::wasm::lower_priority;
 
@@ -76,7 +76,6 @@ pub struct Short<'a> {
     pub limit: std::time::Instant,
 }
 
-#[derive(Default)]
 struct Shared {
     queue: Mutex<Queue>,
     work: Condvar,
@@ -88,21 +87,24 @@ impl Evaluator {
     /// # Errors
     /// If the system cannot create the threads.
     pub fn start(execution_mode: ExecutionMode) -> std::io::Result<Self> {
-        let count = if execution_mode == ExecutionMode::Thread { THREADS } else { 0 };
-        Self::with_threads(count, None, Arc::default())
+        let has_threads = execution_mode == ExecutionMode::Thread;
+        let counts = if has_threads { THREADS } else { ThreadCounts::default() };
+        Self::with_threads(counts, None, Arc::default())
     }
 
-    /// Starts threads that leave the processors to consensus and to statements.
-    pub fn of_low_priority(count: usize) -> std::io::Result<Self> {
-        Self::with_threads(count, Some(super::NICENESS), Arc::default())
+    /// Starts threads that leave the processors to consensus and to statements. None is reserved,
+    /// so the caller must limit each user.
+    pub fn of_low_priority(all: usize) -> std::io::Result<Self> {
+        Self::with_threads(ThreadCounts { all, reserved: 0 }, Some(super::NICENESS), Arc::default())
     }
 
     fn with_threads(
-        count: usize,
+        counts: ThreadCounts,
         niceness: Option<i32>,
         short: Arc<AtomicUsize>,
     ) -> std::io::Result<Self> {
-        let threads = (count > 0).then(Arc::<Shared>::default);
+        let shared = Shared { queue: Mutex::new(Queue::new(counts)), work: Condvar::new() };
+        let threads = if counts.all > 0 { Some(Arc::new(shared)) } else { None };
         // If a thread cannot be created, dropping the evaluator ends the others.
         let evaluator = Self {
             threads,
@@ -113,7 +115,7 @@ impl Evaluator {
             costly: Costly::default(),
         };
         let Some(shared) = &evaluator.threads else { return Ok(evaluator) };
-        for _ in 0..count {
+        for _ in 0..counts.all {
             let shared = Arc::clone(shared);
             std::thread::Builder::new().name("evaluate".to_owned()).stack_size(STACK_BYTES).spawn(
                 move || {
@@ -270,7 +272,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_panic_is_answered_and_the_thread_goes_on() {
         let evaluator = Evaluator::start(ExecutionMode::Thread).unwrap();
-        for _ in 0..2 * THREADS {
+        for _ in 0..2 * THREADS.all {
             let failure = evaluator.run::<()>(1, soon(), |_| panic!("a defect")).await;
             assert_eq!(failure.unwrap_err().code, 1105);
         }
@@ -305,7 +307,7 @@ mod tests {
         let evaluator = Evaluator::start(ExecutionMode::Thread).unwrap();
         let gate = Arc::new(tokio::sync::RwLock::new(()));
         let closed = gate.write().await;
-        let endless = (0..2 * THREADS).map(|_| {
+        let endless = (0..2 * THREADS.all).map(|_| {
             let gate = Arc::clone(&gate);
             evaluator.run(1, soon(), move |_| {
                 drop(gate.blocking_read());

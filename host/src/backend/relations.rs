@@ -232,7 +232,7 @@ impl Snapshot {
         let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
             Some(evaluator) => {
                 let evaluator = evaluator.of(&self.view, Some(active))?;
-                evaluator.page(self.deadline, &self.cancel, || work(call))
+                evaluator.page(self.caller.id, self.deadline, &self.cancel, || work(call))
             }
             None => work(call),
         };

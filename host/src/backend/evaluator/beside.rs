@@ -7,27 +7,28 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex};
 use quorate_wire::{Failure, errors};
 
-use super::Evaluator;
+use super::{Evaluator, ThreadCounts};
 use crate::backend::NICENESS;
 use crate::backend::choice::beside;
 use crate::state_machine::{Active, MachineView};
 use crate::types::Cancel;
 use crate::wasm::ReadError;
 
-/// Number of threads of a module. Also the maximum number of its pages that queries read at once.
-const THREADS: usize = 2;
+/// The threads of a module. The same numbers hold for its pages that queries read at once.
+const THREADS: ThreadCounts = ThreadCounts { all: 4, reserved: 2 };
 /// The interval at which a query that waits for a page checks whether it is cancelled.
 const CANCEL_TICK: Duration = Duration::from_millis(100);
 
 /// Counts the pages that are being read.
 #[derive(Default)]
 pub(super) struct Pages {
-    running: Mutex<usize>,
+    /// The user of each page.
+    running: Mutex<Vec<u64>>,
     ended: Condvar,
 }
 
-/// A page that is being read.
-struct Reading<'a>(&'a Pages);
+/// A page that is being read, with its user.
+struct Reading<'a>(&'a Pages, u64);
 
 impl Evaluator {
     /// Returns the evaluator for a module: this one, unless the module is active beside. Starts its
@@ -46,8 +47,8 @@ impl Evaluator {
             return Ok(Arc::clone(known));
         }
         all.retain(|name, _| beside(view, Some(name.as_str())).is_some());
-        let count = if self.threads.is_some() { THREADS } else { 0 };
-        let started = Self::with_threads(count, Some(NICENESS), Arc::clone(&self.short));
+        let counts = if self.threads.is_some() { THREADS } else { ThreadCounts::default() };
+        let started = Self::with_threads(counts, Some(NICENESS), Arc::clone(&self.short));
         let started = Arc::new(started.map_err(|error| {
             let message = format!("no thread for the module '{name}': {error}; try again later");
             Failure::of(errors::BUSY, message)
@@ -62,28 +63,34 @@ impl Evaluator {
     /// The error of `read`, or that of a deadline.
     pub fn page<T>(
         &self,
+        user: u64,
         deadline: Instant,
         cancel: &Cancel,
         read: impl FnOnce() -> Result<T, ReadError>,
     ) -> Result<T, ReadError> {
         let mut running = self.pages.running.lock();
-        while *running >= THREADS {
+        while !THREADS.has_room(running.len(), running.contains(&user)) {
             if cancel.is_cancelled() || Instant::now() >= deadline {
                 return Err(ReadError::Deadline);
             }
             self.pages.ended.wait_until(&mut running, deadline.min(Instant::now() + CANCEL_TICK));
         }
-        *running += 1;
+        running.push(user);
         drop(running);
-        let _reading = Reading(&self.pages);
+        let _reading = Reading(&self.pages, user);
         read()
     }
 }
 
 impl Drop for Reading<'_> {
     fn drop(&mut self) {
-        *self.0.running.lock() -= 1;
-        self.0.ended.notify_one();
+        let mut running = self.0.running.lock();
+        if let Some(own) = running.iter().position(|user| *user == self.1) {
+            running.swap_remove(own);
+        }
+
+        // The first query that waits may be one for which the free place is not meant.
+        self.0.ended.notify_all();
     }
 }
 
@@ -93,13 +100,19 @@ mod tests {
     use super::*;
     use crate::raft::ExecutionMode;
 
-    #[test]
-    fn a_third_page_waits_until_its_deadline() {
-        let (evaluator, cancel) =
-            (Evaluator::start(ExecutionMode::Thread).unwrap(), Cancel::default());
+    /// Reads a page for each of these users, all at once.
+    fn read_together(evaluator: &Evaluator, users: &[u64]) -> Result<(), ReadError> {
+        let [user, others @ ..] = users else { return Ok(()) };
         let soon = Instant::now() + Duration::from_millis(20);
-        let second = || evaluator.page(soon, &cancel, || evaluator.page(soon, &cancel, || Ok(())));
-        assert!(matches!(evaluator.page(soon, &cancel, second), Err(ReadError::Deadline)));
-        assert!(second().is_ok());
+        evaluator.page(*user, soon, &Cancel::default(), || read_together(evaluator, others))
+    }
+
+    #[test]
+    fn a_third_page_of_a_user_waits_until_its_deadline_and_those_of_others_do_not() {
+        let evaluator = Evaluator::start(ExecutionMode::Inline).unwrap();
+        for users in [&[1, 1, 1][..], &[1, 1, 2, 2], &[1, 1, 2, 3, 4]] {
+            assert!(matches!(read_together(&evaluator, users), Err(ReadError::Deadline)));
+        }
+        assert!(read_together(&evaluator, &[1, 1, 2, 3]).is_ok());
     }
 }
