@@ -33,9 +33,10 @@ use tokio_util::sync::CancellationToken;
 
 use self::cache::RunCache;
 use self::subscriber::Subscriber;
-use self::turns::{Turns, UserTurns};
+use self::turns::Turns;
 use super::evaluator::Evaluator;
 use crate::cluster::Cluster;
+use crate::incoming::PerUser;
 use crate::query::Memory;
 use crate::session::Subscription;
 
@@ -52,7 +53,7 @@ pub(crate) struct LiveQueries {
     stop: CancellationToken,
     modules: Mutex<BTreeMap<String, ModuleEntry>>,
     /// The part of `memory` that each user with a stream has.
-    user_memory: Mutex<BTreeMap<u64, Weak<Memory>>>,
+    user_memory: PerUser<Memory>,
 }
 
 #[derive(Default)]
@@ -74,7 +75,6 @@ struct WatchedModule {
     cluster: Cluster,
     cache: Mutex<RunCache>,
     turns: Turns,
-    user_turns: Mutex<BTreeMap<u64, Weak<UserTurns>>>,
     evaluator: Evaluator,
     /// The account of all live queries of this frontend.
     memory: Arc<Memory>,
@@ -101,7 +101,7 @@ impl LiveQueries {
             memory: clients.part(limit, MEMORY_BYTES_MAX, 0),
             stop,
             modules: Mutex::default(),
-            user_memory: Mutex::default(),
+            user_memory: PerUser::default(),
         }
     }
 
@@ -114,11 +114,10 @@ impl LiveQueries {
     ) -> Result<Box<dyn Subscription>, Failure> {
         self.cluster.machine().usable()?;
         let module = self.watched(module)?;
-        let turns = of_user(&module.user_turns, user, Arc::default);
         let limit = "memory for the live queries of one user; watch fewer or smaller results";
         let own_part = || self.memory.part(limit, MEMORY_BYTES_MAX / 4 * 3, 0);
-        let memory = of_user(&self.user_memory, user, own_part);
-        Ok(Box::new(Subscriber::new(module, turns, memory, Box::new(place))))
+        let memory = self.user_memory.get(user, own_part);
+        Ok(Box::new(Subscriber::new(module, user, memory, Box::new(place))))
     }
 
     /// Returns the shared parts of a module's streams. The first stream starts them.
@@ -138,7 +137,6 @@ impl LiveQueries {
             cluster: self.cluster.clone(),
             cache: Mutex::new(RunCache::new(self.cluster.machine(), name, alarm.clone())),
             turns: Turns::default(),
-            user_turns: Mutex::default(),
             evaluator,
             memory: Arc::clone(&self.memory),
             counters: Arc::clone(&entry.counters),
@@ -171,25 +169,6 @@ impl LiveQueries {
         }
         text.finish()
     }
-}
-
-/// Returns the value that the streams of a user share, or makes it for the first of them.
-fn of_user<T>(
-    all: &Mutex<BTreeMap<u64, Weak<T>>>,
-    user: u64,
-    make: impl FnOnce() -> Arc<T>,
-) -> Arc<T> {
-    let mut all = all.lock();
-    if let Some(shared) = all.get(&user).and_then(Weak::upgrade) {
-        return shared;
-    }
-    // Users who have left are removed now and then, so that a new user costs little on average.
-    if all.len().is_power_of_two() {
-        all.retain(|_, shared| shared.strong_count() > 0);
-    }
-    let shared = make();
-    all.insert(user, Arc::downgrade(&shared));
-    shared
 }
 
 /// Outdates the runs of a module after each commit, until the module has no stream.

@@ -55,13 +55,23 @@ impl Services {
         }
         let (lsn, snapshot, cancel) =
             (snapshot.lsn(), Arc::clone(snapshot), context.cancel.clone());
-        let place = self.query_places.take().await?;
-        let rows = blocking(&self.cluster, move || {
-            let _place = place;
-            query::select(&sql, &scope, snapshot, &limits, &cancel)
-        })
-        .await?;
+        let select = move || query::select(&sql, &scope, snapshot, &limits, &cancel);
+        let rows = self.on_query_thread(context.caller.id, select).await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
+    }
+
+    /// Runs blocking work of a user that calls modules, and so may last until its deadline.
+    async fn on_query_thread<T: Send + 'static>(
+        &self,
+        user: u64,
+        work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let place = self.query_places.take(user).await?;
+        blocking(&self.cluster, move || {
+            let _place = place;
+            work()
+        })
+        .await
     }
 
     /// Returns the rows of a listing. `view` is the state in which the module has evaluated the
@@ -76,7 +86,7 @@ impl Services {
         let (lsn, cancel) = (view.lsn().0, context.cancel.clone());
         let snapshot = Snapshot::of_module(view, Some(&self.evaluator), context, limits.deadline);
         let list = move || query::list(listing, &snapshot, &limits, &cancel);
-        let rows = blocking(&self.cluster, list).await?;
+        let rows = self.on_query_thread(context.caller.id, list).await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
     }
 
@@ -89,7 +99,7 @@ impl Services {
         self.barrier.wait(&context).await?;
         let snapshot = self.snapshot(&context, &scope, &sql).await?;
         let limits = self.limits(&context);
-        blocking(&self.cluster, move || {
+        self.on_query_thread(context.caller.id, move || {
             query::describe(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)
         })
         .await

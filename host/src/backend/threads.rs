@@ -2,14 +2,13 @@
 //! work wait for a thread that never comes, and RocksDB would abort the process.
 
 use std::num::NonZero;
-use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_wire::{Failure, errors};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
 use crate::config::Limit;
+use crate::incoming::{FairPermit, FairSemaphore};
 
 /// The threads of the log, RocksDB, modules and the worker, beside those for each processor.
 const OWN_THREADS: u64 = 64;
@@ -44,28 +43,52 @@ pub(crate) fn queries(limit: Option<Limit>) -> usize {
     of_clients(limit) / QUERY_THREADS
 }
 
+/// Returns the number of those queries that one user can have.
+fn own_queries(limit: Option<Limit>) -> usize {
+    queries(limit) - queries(limit) / 4
+}
+
 /// The places of running queries. A query keeps its thread for as long as its client allows.
 pub(super) struct QueryPlaces {
     limit: Option<Limit>,
-    free: Arc<Semaphore>,
+    free: FairSemaphore,
 }
 
 impl QueryPlaces {
     pub fn new(limit: Option<Limit>) -> Self {
-        Self { limit, free: Arc::new(Semaphore::new(queries(limit))) }
+        Self { limit, free: FairSemaphore::new(queries(limit), own_queries(limit)) }
     }
 
-    pub async fn take(&self) -> Result<OwnedSemaphorePermit, Failure> {
-        if let Ok(Ok(place)) = timeout(PATIENCE, Arc::clone(&self.free).acquire_owned()).await {
+    pub async fn take(&self, user: u64) -> Result<FairPermit, Failure> {
+        if let Ok(place) = timeout(PATIENCE, self.free.acquire(user)).await {
             return Ok(place);
         }
         let message = format!(
-            "{} queries are running, and {} leaves no thread for more; repeat the statement later, \
-             or raise that limit",
+            "{} queries of this user or {} queries are running, and {} leaves no thread for more; \
+             repeat the statement later, or raise that limit",
+            own_queries(self.limit),
             queries(self.limit),
             self.limit.map_or("the machine", |limit| limit.name)
         );
         tracing::warn!("refused a query: {message}");
         Err(Failure::of(errors::NO_THREAD, message))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_queries_of_one_user_leave_threads_to_the_others() {
+        let places = QueryPlaces::new(Some(Limit { value: needed(), name: "pids.max" }));
+        let (mut held, mut taken) = (Vec::new(), Vec::new());
+        for user in [1, 2] {
+            while let Ok(place) = places.take(user).await {
+                held.push(place);
+            }
+            taken.push(held.len());
+        }
+        assert_eq!(taken, [6, 8]);
     }
 }

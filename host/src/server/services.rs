@@ -160,8 +160,9 @@ impl FrontendServices for LocalServices {
     fn subscribe(
         &self,
         request: SubscribeRequest,
+        user: u64,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>> {
-        async { Ok(self.subscriptions.begin(request).await?.boxed()) }.boxed()
+        async move { Ok(self.subscriptions.begin(request, user).await?.boxed()) }.boxed()
     }
 
     fn live_events(
@@ -171,7 +172,7 @@ impl FrontendServices for LocalServices {
         after: Option<EventPosition>,
     ) -> BoxFuture<'_, Result<Messages<LiveBatch>, Failure>> {
         let place = self.stream_places.take(user, self.config().max_event_streams());
-        async move { self.live_events.follow(module, place?, after).await }.boxed()
+        async move { self.live_events.follow(module, user, place?, after).await }.boxed()
     }
 
     fn subscription(&self, module: &str, user: u64) -> Result<Box<dyn Subscription>, Failure> {

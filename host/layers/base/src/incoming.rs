@@ -14,6 +14,7 @@
 //! handshakes.
 
 mod entry;
+mod fair;
 mod handshakes;
 mod places;
 
@@ -27,6 +28,7 @@ use std::time::Duration;
 
 pub use entry::TLS_REQUIRED;
 use entry::secured;
+pub use fair::{FairPermit, FairSemaphore, PerUser};
 use futures_util::{Stream, StreamExt};
 use handshakes::Handshakes;
 pub use places::{Places, Taken};

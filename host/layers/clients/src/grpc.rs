@@ -238,7 +238,7 @@ impl Service for ClientService {
                 .may(&client.login.caller, SystemPrivilege::Maintain);
         let needed = if is_worker { FOLLOW_CLUSTER } else { SUBSCRIBE };
         let login = self.permit(&client, needed, "Subscribe").await?;
-        let changes = self.services.subscribe(request.into_inner()).await;
+        let changes = self.services.subscribe(request.into_inner(), login.caller.id).await;
         let mut response: Response<Self::SubscribeStream> =
             replies(changes.map(|changes| self.while_allowed(changes, login, needed)))?;
         if let Some(us) = self.services.recovery_us() {

@@ -16,7 +16,7 @@ use super::WatchedModule;
 use super::cache::{Announcement, RunCache};
 use super::round::{PendingRun, Round};
 use super::run::{Execution, Run, RunKey};
-use super::turns::{Lane, Turn, UserTurns};
+use super::turns::{Lane, Turn};
 use crate::backend::choice::chosen;
 use crate::backend::interrupted;
 use crate::query::Memory;
@@ -35,7 +35,7 @@ const START_TIME_MAX: Duration = Duration::from_secs(20);
 
 pub(super) struct Subscriber {
     module: Arc<WatchedModule>,
-    turns: Arc<UserTurns>,
+    user: u64,
     memory: Arc<Memory>,
     alarm: watch::Receiver<()>,
     /// The runs of the last refresh, by the key that their query has for all callers.
@@ -98,14 +98,14 @@ struct Seat {
 impl Subscriber {
     pub fn new(
         module: Arc<WatchedModule>,
-        turns: Arc<UserTurns>,
+        user: u64,
         memory: Arc<Memory>,
         place: Box<dyn Send + Sync>,
     ) -> Self {
         module.counters.streams.fetch_add(1, Ordering::Relaxed);
         let alarm = module.alarm.subscribe();
         let (held, asked) = (BTreeMap::new(), Instant::now());
-        Self { module, turns, memory, alarm, held, lsn: Lsn(0), asked, _place: place }
+        Self { module, user, memory, alarm, held, lsn: Lsn(0), asked, _place: place }
     }
 
     async fn results(
@@ -168,7 +168,7 @@ impl Subscriber {
                 Lookup::NeedsTurn(lane, announcements) => (lane, announcements),
             };
             let taking =
-                queued.get_or_insert_with(|| Box::pin(self.module.turns.take(&self.turns, lane)));
+                queued.get_or_insert_with(|| Box::pin(self.module.turns.take(self.user, lane)));
             let mut announced: FuturesUnordered<_> =
                 announcements.iter().map(|it| it.wait()).collect();
             tokio::select! {
@@ -294,7 +294,7 @@ impl Subscriber {
                 }
             };
             let Some(pending) = pending else {
-                seat.turn = Some(self.module.turns.take(&self.turns, seat.lane).await);
+                seat.turn = Some(self.module.turns.take(self.user, seat.lane).await);
                 continue;
             };
 

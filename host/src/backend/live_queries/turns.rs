@@ -4,10 +4,9 @@
 //! too short, the stream begins again with a slow turn. So slow queries hold up quick ones only for
 //! a moment. One user can have half of the turns of either lane.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use crate::incoming::{FairPermit, FairSemaphore};
 
 const QUICK_TURNS: usize = 4;
 const SLOW_TURNS: usize = 2;
@@ -40,17 +39,14 @@ impl Lane {
 }
 
 /// The turns of a module, by lane.
-pub(super) struct Turns([Arc<Semaphore>; 2]);
-
-/// The turns that one user can have, by lane.
-pub(super) struct UserTurns([Arc<Semaphore>; 2]);
+pub(super) struct Turns([FairSemaphore; 2]);
 
 /// The right to run one query at a time.
 pub(super) struct Turn {
     pub lane: Lane,
     /// The cost of its runs so far.
     pub used: Duration,
-    _permits: [Option<OwnedSemaphorePermit>; 2],
+    _permit: FairPermit,
 }
 
 impl Turn {
@@ -61,22 +57,13 @@ impl Turn {
 
 impl Default for Turns {
     fn default() -> Self {
-        Self([QUICK_TURNS, SLOW_TURNS].map(|turns| Arc::new(Semaphore::new(turns))))
-    }
-}
-
-impl Default for UserTurns {
-    fn default() -> Self {
-        Self([QUICK_TURNS, SLOW_TURNS].map(|turns| Arc::new(Semaphore::new(turns / 2))))
+        Self([QUICK_TURNS, SLOW_TURNS].map(|turns| FairSemaphore::new(turns, turns / 2)))
     }
 }
 
 impl Turns {
     /// Waits for a turn. Streams get theirs in the order in which they have asked.
-    pub async fn take(&self, user: &UserTurns, lane: Lane) -> Turn {
-        // Nothing closes these semaphores, so both permits are there.
-        let own = Arc::clone(&user.0[lane as usize]).acquire_owned().await.ok();
-        let shared = Arc::clone(&self.0[lane as usize]).acquire_owned().await.ok();
-        Turn { lane, used: Duration::ZERO, _permits: [own, shared] }
+    pub async fn take(&self, user: u64, lane: Lane) -> Turn {
+        Turn { lane, used: Duration::ZERO, _permit: self.0[lane as usize].acquire(user).await }
     }
 }

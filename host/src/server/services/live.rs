@@ -10,26 +10,29 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt, stream};
 use quorate_wire::{Failure, errors};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::window::{Window, Windows};
 use super::blocking;
 use super::stream_places::StreamPlace;
 use crate::cluster::{Cluster, Outage};
+use crate::incoming::{FairSemaphore, PerUser};
 use crate::query::Memory;
 use crate::session::{LiveBatch, LiveEvent, Messages};
 use crate::state_machine::{CHANGE_FEED, ChangeCursor, ChangesError, Machine, MachineView};
 use crate::types::{EventPosition, LogPosition};
 
-/// Maximum bytes of events in memory. Beyond it, the streams that need the disk end.
+/// Maximum bytes of events in memory. Beyond it, the streams that need the disk end. Those of one
+/// user end at three quarters.
 const MEMORY_BYTES_MAX: usize = 256 << 20;
 /// The bytes that a subscriber gets at once. One event, or one row of the feed, may be larger.
 const BATCH_BYTES: usize = 32 << 10;
 /// Maximum number of rows in one read of the feed.
 const READ_ROWS: usize = 512;
 /// Maximum number of subscribers that read the feed at the same time. Others wait for their turn.
-const READERS_MAX: usize = 2;
+/// One user leaves a turn to the others.
+const READERS_MAX: usize = 3;
 
 /// Starts the streams of live events.
 pub struct LiveEvents(Arc<Shared>);
@@ -39,7 +42,9 @@ struct Shared {
     outage: Outage,
     stop: CancellationToken,
     memory: Arc<Memory>,
-    readers: Semaphore,
+    /// The part of `memory` that each user with a stream has.
+    user_memory: PerUser<Memory>,
+    readers: FairSemaphore,
     windows: Windows,
 }
 
@@ -50,7 +55,8 @@ impl LiveEvents {
             outage: cluster.outage().clone(),
             stop,
             memory: clients.part("memory for live events", MEMORY_BYTES_MAX, 0),
-            readers: Semaphore::new(READERS_MAX),
+            user_memory: PerUser::default(),
+            readers: FairSemaphore::new(READERS_MAX, READERS_MAX - 1),
             windows: Windows::default(),
         }))
     }
@@ -59,24 +65,34 @@ impl LiveEvents {
     pub async fn follow(
         &self,
         module: String,
+        user: u64,
         place: StreamPlace,
         after: Option<EventPosition>,
     ) -> Result<Messages<LiveBatch>, Failure> {
         let shared = &self.0;
         shared.machine.usable()?;
         let (view, name) = (shared.machine.view(), module.clone());
-        let position = shared.in_turn(move || start(&view, &name, after)).await?;
+        let position = shared.in_turn(user, move || start(&view, &name, after)).await?;
         let mut window = Windows::watch(shared, &module);
         window.mark_changed();
         let beats = window.borrow().beats;
-        let greeting = LiveBatch {
-            events: Vec::new(),
-            heartbeat: Some(position),
-            memory: shared.memory.clone(),
+
+        let limit = "memory for the live events of one user";
+        let own_part = || shared.memory.part(limit, MEMORY_BYTES_MAX / 4 * 3, 0);
+        let memory = shared.user_memory.get(user, own_part);
+        let greeting =
+            LiveBatch { events: Vec::new(), heartbeat: Some(position), memory: memory.clone() };
+        let subscriber = Subscriber {
+            shared: Arc::clone(shared),
+            _place: place,
+            user,
+            memory,
+            module,
+            position,
+            cursor: None,
+            window,
+            beats,
         };
-        let shared = Arc::clone(shared);
-        let subscriber =
-            Subscriber { shared, _place: place, module, position, cursor: None, window, beats };
         let batches = stream::unfold(subscriber, async |mut it| Some((it.next().await, it)));
         Ok(stream::iter([Ok(greeting)]).chain(batches).boxed())
     }
@@ -86,21 +102,23 @@ impl Shared {
     /// Runs a subscriber's read of the disk.
     async fn in_turn<T: Send + 'static>(
         &self,
+        user: u64,
         read: impl FnOnce() -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
-        let _turn = self.readers.acquire().await;
+        let _turn = self.readers.acquire(user).await;
         blocking(read).await
     }
 
-    /// Returns the work that reads the next events of a module, and the cursor after them.
+    /// Returns the work that reads the next events of a module, and the cursor after them. `memory`
+    /// is charged with the events.
     fn reader(
         &self,
         module: &str,
         mut cursor: ChangeCursor,
         bytes_max: usize,
+        memory: &Arc<Memory>,
     ) -> impl FnOnce() -> Result<(Vec<Arc<LiveEvent>>, ChangeCursor), Failure> + use<> {
-        let (machine, module, memory) =
-            (self.machine.clone(), module.to_owned(), self.memory.clone());
+        let (machine, module, memory) = (self.machine.clone(), module.to_owned(), memory.clone());
         move || {
             let read = machine.view().live_events(&module, &mut cursor, READ_ROWS, bytes_max);
             let events = read.map_err(unread)?.into_iter();
@@ -169,6 +187,9 @@ fn unread(error: ChangesError) -> Failure {
 struct Subscriber {
     shared: Arc<Shared>,
     _place: StreamPlace,
+    user: u64,
+    /// The user's part of the memory, for the events that are not in the window.
+    memory: Arc<Memory>,
     module: String,
     /// The client has got all events up to here.
     position: EventPosition,
@@ -201,17 +222,19 @@ impl Subscriber {
         self.position = self.position.max(reached);
         let is_beat = std::mem::replace(&mut self.beats, beats) != beats;
         let heartbeat = is_beat.then_some(self.position);
-        Ok(LiveBatch { events, heartbeat, memory: Arc::clone(&self.shared.memory) })
+        Ok(LiveBatch { events, heartbeat, memory: Arc::clone(&self.memory) })
     }
 
     async fn read(&mut self) -> Result<window::Taken, Failure> {
         let (shared, from) = (&self.shared, self.position);
         let cursor = self.cursor.unwrap_or(ChangeCursor::at(from.next_lsn()));
-        let (memory, read) =
-            (shared.memory.clone(), shared.reader(&self.module, cursor, BATCH_BYTES));
+        let read = shared.reader(&self.module, cursor, BATCH_BYTES, &self.memory);
+
+        // The part of a user that holds nothing does not look at the whole.
+        let (all, own) = (shared.memory.clone(), self.memory.clone());
         let full = |_| Failure::of(errors::BUSY, "slow subscribers fill the memory; connect again");
-        let read = move || memory.check().map_err(full).and_then(|()| read());
-        let (mut events, cursor) = shared.in_turn(read).await?;
+        let read = move || all.check().and(own.check()).map_err(full).and_then(|()| read());
+        let (mut events, cursor) = shared.in_turn(self.user, read).await?;
         self.cursor = Some(cursor);
         let reached = window::reached(from, &events, cursor);
         events.retain(|event| event.position > from);

@@ -9,24 +9,25 @@ mod feed;
 mod message;
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use feed::Feed;
 use futures_util::FutureExt;
 use message::Filter;
 use quorate_wire::{Failure, errors};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::blocking;
 use crate::cluster::{Cluster, Outage};
+use crate::incoming::FairSemaphore;
 use crate::proto::client::{SubscribeRequest, SubscribeResponse, subscribe_request};
 use crate::state_machine::{CHANGE_FEED, ChangeCursor, ChangesError, Machine, MachineView};
 use crate::types::{ClusterId, Generation, LogPosition, Lsn};
 
-/// The maximum number of subscriptions on one frontend. Further ones are refused.
-const SUBSCRIPTIONS_MAX: usize = 64;
+/// The maximum number of subscriptions on one frontend, and of one user. Further ones are refused.
+const SUBSCRIPTIONS_MAX: usize = 80;
+const OWN_SUBSCRIPTIONS_MAX: usize = 64;
 /// The maximum number of messages buffered for a client. No more changes are read until it accepts
 /// one.
 const MESSAGES_MAX: usize = 4;
@@ -35,7 +36,7 @@ const MESSAGES_MAX: usize = 4;
 pub struct Subscriptions {
     machine: Machine,
     outage: Outage,
-    free: Arc<Semaphore>,
+    free: FairSemaphore,
     stop: CancellationToken,
 }
 
@@ -45,18 +46,19 @@ impl Subscriptions {
     }
 
     fn new(machine: Machine, outage: Outage, stop: CancellationToken) -> Self {
-        Self { machine, outage, free: Arc::new(Semaphore::new(SUBSCRIPTIONS_MAX)), stop }
+        let free = FairSemaphore::new(SUBSCRIPTIONS_MAX, OWN_SUBSCRIPTIONS_MAX);
+        Self { machine, outage, free, stop }
     }
 
-    /// Starts a subscription. Returns an error if the request is not valid, if there are
-    /// [`SUBSCRIPTIONS_MAX`] subscriptions, or if this frontend cannot serve the requested changes.
-    pub async fn begin(&self, request: SubscribeRequest) -> Result<Stream, Failure> {
+    /// Starts a subscription of a user. Returns an error if the request is not valid, if there are
+    /// too many subscriptions, or if this frontend cannot serve the requested changes.
+    pub async fn begin(&self, request: SubscribeRequest, user: u64) -> Result<Stream, Failure> {
         let filter = Filter::new(&request)?;
         self.machine.usable()?;
-        let place = Arc::clone(&self.free).try_acquire_owned().map_err(|_| {
+        let place = self.free.try_acquire(user).ok_or_else(|| {
             let message = format!(
-                "this frontend has {SUBSCRIPTIONS_MAX} subscriptions, the maximum; use another \
-                 frontend"
+                "this frontend allows {OWN_SUBSCRIPTIONS_MAX} subscriptions for one user, and \
+                 {SUBSCRIPTIONS_MAX} for all; use another frontend"
             );
             Failure::of(errors::BUSY, message)
         })?;

@@ -99,8 +99,7 @@ pub fn converse<R: StreamedRequest>(
     (requests, undecoded): (Streaming<R>, Undecoded),
     stop: CancellationToken,
 ) -> Result<Replies<R::Response>, Failure> {
-    let mut session = sessions.open(client.peer.address)?;
-    session.admit(client.login.clone());
+    let session = sessions.open_for(client.peer.address, client.login.clone())?;
     let clients = &sessions.settings().memory;
     let memory = clients.part("memory that a stream can have", usize::MAX, STREAM_BYTES_FREE);
     let (answers, queue) = unbounded_channel();

@@ -134,8 +134,7 @@ async fn run_statement(
     (module, database): (Option<String>, Option<String>),
     (consistency, timeout, position): (Consistency, Duration, LogPosition),
 ) -> Result<Answer, Failure> {
-    let mut session = sessions.open(client.peer.address)?;
-    session.admit(client.login.clone());
+    let mut session = sessions.open_for(client.peer.address, client.login.clone())?;
     session.set_options(consistency, timeout, position);
     if let Some(name) = module {
         session.choose_module(&name).await?;

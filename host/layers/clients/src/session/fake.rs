@@ -363,6 +363,7 @@ impl FrontendServices for FakeServices {
     fn subscribe(
         &self,
         _request: SubscribeRequest,
+        _user: u64,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>> {
         std::future::pending().boxed()
     }

@@ -190,6 +190,7 @@ pub trait FrontendServices: Send + Sync + 'static {
     fn subscribe(
         &self,
         request: SubscribeRequest,
+        user: u64,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>>;
 
     /// Streams the live events of a module to a user: those after a position, or else from now on.

@@ -15,7 +15,7 @@ use quorate_sql::KillTarget;
 use quorate_wire::{Column, ColumnType, Failure, Rows, Value, errors};
 use tokio_util::sync::CancellationToken;
 
-use crate::access::Logins;
+use crate::access::{Login, Logins};
 use crate::config::networks::Trusted;
 use crate::query::Memory;
 use crate::session::http::HttpTally;
@@ -37,6 +37,10 @@ const EXCERPT_BYTES_MAX: usize = 1 << 10;
 /// Number of sessions above the limit that only clients with a loopback address can open. So an
 /// operator on this machine can still connect, list the sessions and end some of them.
 pub const RESERVED_SESSIONS: usize = 16;
+
+/// Number of sessions above the limit for the requests of users who have no session yet. It is
+/// below [`RESERVED_SESSIONS`], so that clients of other machines cannot use those up.
+const FIRST_SESSIONS: usize = 8;
 
 /// Settings for the sessions of one frontend.
 #[derive(Debug, Clone)]
@@ -157,6 +161,25 @@ impl Sessions {
     /// 1045 if the address is not trusted, 1040 if there are too many sessions, 1053 after
     /// [`drain`](Self::drain).
     pub fn open(self: &Arc<Self>, address: IpAddr) -> Result<Session, Failure> {
+        self.open_within_limit(address, None)
+    }
+
+    /// Opens a session for a client that has logged in already. A user who has no session yet gets
+    /// one even if the requests and connections of others have reached the limit.
+    ///
+    /// # Errors
+    /// As for [`open`](Self::open).
+    pub fn open_for(self: &Arc<Self>, address: IpAddr, login: Login) -> Result<Session, Failure> {
+        let mut session = self.open_within_limit(address, Some(login.caller.id))?;
+        session.admit(login);
+        Ok(session)
+    }
+
+    fn open_within_limit(
+        self: &Arc<Self>,
+        address: IpAddr,
+        user: Option<u64>,
+    ) -> Result<Session, Failure> {
         if let Some(reason) = self.refusal(address) {
             crate::logging::warn!("access denied: {reason}");
             return Err(Failure::of(errors::ACCESS_DENIED, format!("Access denied: {reason}")));
@@ -167,7 +190,11 @@ impl Sessions {
         let reserved = if address.to_canonical().is_loopback() { RESERVED_SESSIONS } else { 0 };
         let mut entries = self.entries.lock();
         let (open, ids) = (entries.by_id.len(), ConnectionId::PER_FRONTEND as usize);
-        let sessions_max = self.sessions_max.load(Ordering::Relaxed).saturating_add(reserved);
+        let mut sessions_max = self.sessions_max.load(Ordering::Relaxed).saturating_add(reserved);
+        // A client that has not logged in yet counts as the owner of all sessions.
+        if open >= sessions_max && !entries.by_id.values().any(|entry| entry.is_of(user)) {
+            sessions_max += FIRST_SESSIONS;
+        }
         if open >= sessions_max.min(ids) {
             return Err(Failure::of(errors::BUSY, "Too many connections"));
         }

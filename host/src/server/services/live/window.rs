@@ -149,7 +149,8 @@ async fn fill(
         machine.usable()?;
         let (lsn, mut events) = (*applied.borrow_and_update(), Vec::new());
         if cursor.lsn <= lsn {
-            (events, cursor) = blocking(shared.reader(module, cursor, READ_BYTES)).await?;
+            let read = shared.reader(module, cursor, READ_BYTES, &shared.memory);
+            (events, cursor) = blocking(read).await?;
         }
         // After a change of the accounts or of the module, subscribers check their privileges.
         let view = machine.view();

@@ -1,9 +1,11 @@
 //! Tests of subscriptions with simulated time. The state only changes by host commands.
 #![allow(clippy::unwrap_used)]
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
+use futures_util::future::join_all;
 use quorate_wire::Codec;
 use tokio::time::Instant;
 
@@ -17,6 +19,8 @@ use crate::types::{
     HostCommand, LeaderId, LogId, NodeId, RequestId,
 };
 use crate::wasm::Runtime;
+
+const USER: u64 = 1;
 
 struct Cluster {
     subscriptions: Subscriptions,
@@ -64,11 +68,11 @@ impl Cluster {
 
     async fn subscribe(&self, start: Start) -> Result<Stream, Failure> {
         let request = SubscribeRequest { start: Some(start), ..SubscribeRequest::default() };
-        self.subscriptions.begin(request).await
+        self.subscriptions.begin(request, USER).await
     }
 
     async fn refused(&self, request: SubscribeRequest) -> Failure {
-        match self.subscriptions.begin(request).await {
+        match self.subscriptions.begin(request, USER).await {
             Ok(_) => panic!("it was taken"),
             Err(failure) => failure,
         }
@@ -143,7 +147,7 @@ async fn progress_is_told_when_nothing_matches_and_when_nothing_happens() {
         start: Some(Start::AfterLsn(0)),
         ..SubscribeRequest::default()
     };
-    let mut keys = cluster.subscriptions.begin(request).await.unwrap();
+    let mut keys = cluster.subscriptions.begin(request, USER).await.unwrap();
     let lsn = cluster.set("a", "1");
     let (changes, told) = until(&mut keys, lsn).await;
     assert_eq!((changes.len(), told.applied_lsn), (0, lsn));
@@ -196,9 +200,8 @@ async fn a_client_that_takes_nothing_is_ended_with_the_reason_and_its_place_is_f
     let mut cluster = Cluster::founded();
     let mut stalled = cluster.subscribe(Start::FromNow(true)).await.unwrap();
     let first = cluster.set("a", "1");
-    let all = u32::try_from(SUBSCRIPTIONS_MAX).unwrap();
-    let freed = Arc::clone(&cluster.subscriptions.free).acquire_many_owned(all);
-    drop(tokio::time::timeout(Duration::from_secs(60), freed).await.unwrap().unwrap());
+    let all = (0..OWN_SUBSCRIPTIONS_MAX).map(|_| cluster.subscriptions.free.acquire(USER));
+    drop(tokio::time::timeout(Duration::from_secs(60), join_all(all)).await.unwrap());
     // Only a few messages were buffered, and they contain complete changes.
     let (mut responses, mut changes) = (0, Vec::new());
     let end = loop {
@@ -217,18 +220,20 @@ async fn a_client_that_takes_nothing_is_ended_with_the_reason_and_its_place_is_f
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_subscription_too_many_is_refused_until_another_ends() {
+async fn one_subscription_too_many_is_refused_until_another_ends_but_not_to_other_users() {
     let cluster = Cluster::founded();
     let mut open = Vec::new();
-    for _ in 0..SUBSCRIPTIONS_MAX {
+    for _ in 0..OWN_SUBSCRIPTIONS_MAX {
         open.push(cluster.subscribe(Start::FromNow(true)).await.unwrap());
     }
     let refused = cluster.refused(SubscribeRequest::default()).await;
     assert_eq!(refused.code, 1040);
     assert!(refused.message.contains("64 subscriptions"), "{refused}");
+    assert!(cluster.subscriptions.begin(SubscribeRequest::default(), USER + 1).await.is_ok());
+
     open.pop();
-    let freed = Arc::clone(&cluster.subscriptions.free).acquire_owned();
-    drop(tokio::time::timeout(Duration::from_secs(5), freed).await.unwrap().unwrap());
+    let freed = cluster.subscriptions.free.acquire(USER);
+    drop(tokio::time::timeout(Duration::from_secs(5), freed).await.unwrap());
     assert!(cluster.subscribe(Start::FromNow(true)).await.is_ok());
 }
 
@@ -276,7 +281,7 @@ async fn a_position_of_another_history_is_refused() {
 
     for (generation, lsn) in [(1, a), (2, b), (0, b)] {
         let request = SubscribeRequest { cluster_id: 7, generation, ..after(lsn) };
-        assert!(cluster.subscriptions.begin(request).await.is_ok(), "{generation} {lsn}");
+        assert!(cluster.subscriptions.begin(request, USER).await.is_ok(), "{generation} {lsn}");
     }
 }
 

@@ -23,7 +23,8 @@ use crate::session::{ActiveModule, FrontendServices};
 pub(super) fn routes() -> Router<Arc<dyn FrontendServices>> {
     use axum::routing::{get, post};
 
-    let reads = axum::Extension(Arc::new(tokio::sync::Semaphore::new(storage::READS_MAX)));
+    let reads = crate::incoming::FairSemaphore::new(storage::READS_MAX, storage::OWN_READS_MAX);
+    let reads = axum::Extension(Arc::new(reads));
     Router::new()
         .route("/api/v1/console/table", get(tables::table))
         .route("/api/v1/console/file", get(storage::file).layer(reads))

@@ -32,3 +32,24 @@ impl Session {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::net::IpAddr;
+
+    use crate::session::credentials::fixture::ETL;
+    use crate::session::fake::{Fake, login};
+    use crate::state_machine::ROOT_USER;
+
+    #[tokio::test]
+    async fn a_user_who_has_all_sessions_leaves_one_for_the_request_of_another() {
+        let (fake, sessions) = Fake::sessions(2);
+        fake.close(&[]);
+        let (accounts, address) = (sessions.logins().accounts(), IpAddr::from([10, 0, 0, 7]));
+        let opened = [ROOT_USER, ROOT_USER, ROOT_USER, ETL, ETL]
+            .map(|user| sessions.open_for(address, login(&accounts, user)));
+        assert_eq!(opened.each_ref().map(Result::is_ok), [true, true, false, true, false]);
+        assert!(sessions.open(address).is_err());
+    }
+}

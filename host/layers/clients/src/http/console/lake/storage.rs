@@ -15,13 +15,13 @@ use quorate_sql::SystemPrivilege::{CreateExternalCatalog, File};
 use quorate_wire::store_url::StoreUrl;
 use quorate_wire::{Failure, errors, percent_decode, percent_encode};
 use serde::Deserialize;
-use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use super::tables::Table;
 use crate::access::Login;
 use crate::http::Services;
 use crate::http::console::calls::{answer, failed, invalid, parsed, receive};
+use crate::incoming::FairSemaphore;
 use crate::query::Held;
 use crate::session::credentials::Peer;
 use crate::session::{FrontendServices, HttpReply, keep_with, require, shortened};
@@ -30,6 +30,8 @@ use crate::session::{FrontendServices, HttpReply, keep_with, require, shortened}
 const RANGE_BYTES_MAX: usize = 8 << 20;
 /// Maximum number of ranges that are read at once, so that commits get most calls to a store.
 pub const READS_MAX: usize = 8;
+/// The same for one user.
+pub const OWN_READS_MAX: usize = 6;
 /// Time limit for reading a range, with the wait for other ones.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time limit for the test of a store.
@@ -50,7 +52,7 @@ pub(super) async fn file(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
     Extension(login): Extension<Login>,
-    Extension(reads): Extension<Arc<Semaphore>>,
+    Extension(reads): Extension<Arc<FairSemaphore>>,
     Query(table): Query<Table>,
     Query(part): Query<Part>,
 ) -> Response {
@@ -58,6 +60,7 @@ pub(super) async fn file(
         let reason = "The console shows no rows, because the setting console_rows is false";
         return failed(StatusCode::FORBIDDEN, reason);
     }
+    let user = login.caller.id;
     let query = format!("location={}", percent_encode(part.location.as_bytes()));
     let verdict = match table.get((services.sessions(), &peer, login), "/file-access", query).await
     {
@@ -70,13 +73,14 @@ pub(super) async fn file(
     }
     // Users choose the content, so no browser may take it for a page or a script.
     let inert = [(CONTENT_TYPE, "application/octet-stream"), (CONTENT_DISPOSITION, "attachment")];
-    let content = read(&*services, &reads, &verdict, &part).await;
+    let content = read(&*services, &reads, user, &verdict, &part).await;
     content.map_or_else(unread, |content| (inert, content).into_response())
 }
 
 async fn read(
     services: &dyn FrontendServices,
-    reads: &Semaphore,
+    reads: &FairSemaphore,
+    user: u64,
     verdict: &HttpReply,
     part: &Part,
 ) -> Result<Bytes, Failure> {
@@ -92,7 +96,7 @@ async fn read(
     let end = end.ok_or_else(|| invalid(format!("ask for 1 to {RANGE_BYTES_MAX} bytes")))?;
     let deadline = Instant::now() + READ_TIMEOUT;
     let busy = |_| Failure::of(errors::BUSY, "too many files are being read. Try again later");
-    let _place = timeout_at(deadline, reads.acquire()).await.map_err(busy)?;
+    let _place = timeout_at(deadline, reads.acquire(user)).await.map_err(busy)?;
     let mut held = Held::none(&services.sessions().settings().memory);
     held.resize(length)?;
     let content = services.read_range(folder, file, part.offset..end, deadline).await?;
