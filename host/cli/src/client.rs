@@ -3,6 +3,7 @@
 pub mod address;
 pub mod calls;
 pub mod conversation;
+mod failover;
 pub mod local;
 mod multiplexer;
 mod silence;
@@ -28,6 +29,7 @@ use tokio::net::lookup_host;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
+pub use self::failover::Client;
 use super::login::{Access, Authorization, Credentials, LoginArguments};
 use super::{Exit, exit, table};
 
@@ -41,7 +43,7 @@ const HTTPS: &str = "https://";
 pub const DEFAULT_MODULE: &str = "";
 
 /// A client of one frontend's gRPC port.
-pub type Client = ClientClient<InterceptedService<Channel, Authorization>>;
+pub type GrpcClient = ClientClient<InterceptedService<Channel, Authorization>>;
 /// A client that calls services at one frontend's gRPC port.
 pub type ServiceClient = CallsClient<InterceptedService<Channel, Authorization>>;
 
@@ -93,17 +95,22 @@ impl Endpoints {
     }
 
     /// Connects to the first endpoint that answers, and returns its address, too. If all endpoints
-    /// that accept a connection are silent, takes the first of them, which may only be slow.
+    /// that accept a connection are silent, takes the first of them, which may only be slow. The
+    /// client goes on at the other endpoints if that frontend fails.
     pub async fn reach(&self, connector: &Connector) -> Result<(Client, &str), Exit> {
         let has_choice = self.addresses().count() > 1;
+        let client = |address: &str, channel: Channel| {
+            let all = self.addresses().map(str::to_owned).collect();
+            Client::new(address, connector.grpc(channel)).with_failover(connector.clone(), all)
+        };
         let mut first_silent = None;
         let mut reasons = Vec::new();
         for address in self.addresses() {
-            match connector.channel(address).await {
+            match connector.checked_channel(address).await {
                 Ok(channel) if has_choice && silence::is_silent(&channel).await => {
                     first_silent.get_or_insert((channel, address));
                 }
-                Ok(channel) => return Ok((connector.client(channel), address)),
+                Ok(channel) => return Ok((client(address, channel), address)),
                 // An endpoint that may get no secret is no error while an earlier one can serve.
                 Err(exit) if exit.code == exit::USAGE && first_silent.is_some() => {}
                 Err(exit) if exit.code == exit::USAGE => return Err(exit),
@@ -112,7 +119,7 @@ impl Endpoints {
         }
 
         if let Some((channel, address)) = first_silent {
-            return Ok((connector.client(channel), address));
+            return Ok((client(address, channel), address));
         }
         let error = anyhow!("no frontend is reachable: {}", reasons.join("; "));
         Err(Exit::new(exit::UNREACHABLE, error))
@@ -165,19 +172,29 @@ impl Connector {
     /// Fails with the exit code for wrong usage if a password or token would be sent to another
     /// machine in clear text.
     pub async fn connect(&self, address: &str) -> Result<Client, Exit> {
-        Ok(self.client(self.channel(address).await?))
+        Ok(Client::new(address, self.grpc(self.checked_channel(address).await?)))
     }
 
-    fn client(&self, channel: Channel) -> Client {
+    fn grpc(&self, channel: Channel) -> GrpcClient {
         let client = ClientClient::with_interceptor(channel, self.authorization.clone());
         client.max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
     /// Works like [`connect`](Self::connect), for the calls of services.
     pub async fn connect_to_services(&self, address: &str) -> Result<ServiceClient, Exit> {
-        let channel = self.channel(address).await?;
+        let channel = self.checked_channel(address).await?;
         let client = CallsClient::with_interceptor(channel, self.authorization.clone());
         Ok(client.max_decoding_message_size(MESSAGE_BYTES_MAX))
+    }
+
+    /// Connects, and tries the password if the command has found it by itself.
+    async fn checked_channel(&self, address: &str) -> Result<Channel, Exit> {
+        let channel = self.channel(address).await?;
+        if let Some(file) = &self.source_file {
+            let client = Client::new(address, self.grpc(channel.clone()));
+            Box::pin(local::check_password(client, file)).await?;
+        }
+        Ok(channel)
     }
 
     async fn channel(&self, address: &str) -> Result<Channel, Exit> {
@@ -199,12 +216,7 @@ impl Connector {
             }
             channel.ok_or_else(|| anyhow!("{address} does not answer"))
         };
-        let channel = channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
-
-        if let Some(file) = &self.source_file {
-            Box::pin(local::check_password(self.client(channel.clone()), file)).await?;
-        }
-        Ok(channel)
+        channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))
     }
 
     /// Returns `address` without its scheme, and whether to use TLS.
@@ -319,15 +331,33 @@ pub async fn execute_in(
     consistency: Consistency,
     timeout: Duration,
 ) -> anyhow::Result<ExecuteResponse> {
-    let request = ExecuteRequest {
+    let request = request(module, statement, consistency, timeout);
+    client.send(request).await.map_err(|status| call_error(&status))
+}
+
+/// Works like [`execute`], for a change that may be sent again if its answer is lost.
+pub async fn execute_idempotent(
+    client: &mut Client,
+    statement: &str,
+    timeout: Duration,
+) -> anyhow::Result<ExecuteResponse> {
+    let request = request(DEFAULT_MODULE, statement, Consistency::Session, timeout);
+    client.send_as(true, request).await.map_err(|status| call_error(&status))
+}
+
+fn request(
+    module: &str,
+    statement: &str,
+    consistency: Consistency,
+    timeout: Duration,
+) -> ExecuteRequest {
+    ExecuteRequest {
         module: module.to_owned(),
         request: Some(execute_request::Request::Statement(statement.to_owned())),
         consistency: consistency.into(),
         timeout_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
         ..ExecuteRequest::default()
-    };
-    let response = client.execute(request).await.map_err(|status| call_error(&status))?;
-    Ok(response.into_inner())
+    }
 }
 
 /// Runs a statement and returns its result set.

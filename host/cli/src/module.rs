@@ -1,6 +1,6 @@
 //! `quorate module`: creates, checks, installs and activates modules.
 
-mod activate;
+pub mod activate;
 mod bindings;
 mod cargo;
 pub mod check;
@@ -189,7 +189,11 @@ pub async fn upload(
     if let Some(first) = parts.first_mut() {
         first.signature = signature;
     }
-    let call = client.install_module(tokio_stream::iter(parts));
+    // The cluster continues an upload, and accepts the same file again.
+    let call = client.call(true, |mut grpc| {
+        let parts = tokio_stream::iter(parts.clone());
+        async move { grpc.install_module(parts).await }
+    });
     let response =
         waiting::with_progress("waiting for the frontend to compile and install it", call).await;
     let response = response.map_err(|status| match call_error(&status) {
@@ -198,7 +202,7 @@ pub async fn upload(
             lost.context("the installation has no answer; it is safe to run this command again")
         }
     });
-    let response = response?.into_inner();
+    let response = response?;
     let (name, version) = (&response.name, &response.version);
     table::print(&format!("installed {name}@{version} at LSN {}", response.lsn))?;
     table::print(&format!("sha256 {}", response.digest))?;

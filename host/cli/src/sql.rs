@@ -222,11 +222,11 @@ pub async fn send(
     format: Format,
 ) -> anyhow::Result<ExecuteResponse> {
     let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
-    let answer = client.execute(ExecuteRequest { timeout_ms, ..request });
+    let answer = client.send(ExecuteRequest { timeout_ms, ..request });
     let silent = "the frontend does not answer; the statement may have been executed";
     let answer = tokio::time::timeout(timeout + REPORT_TIME, answer).await;
     let answer = answer.map_err(|_| anyhow!(silent))?;
-    let response = answer.map_err(|status| call_error(&status))?.into_inner();
+    let response = answer.map_err(|status| call_error(&status))?;
     format.print(&response)?;
     for warning in &response.warnings {
         table::print_error(&format!("warning {}: {}", warning.code, warning.message));

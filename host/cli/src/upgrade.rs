@@ -193,7 +193,7 @@ async fn replace(
     // No log is replayed: a newer catalog may refuse on purpose what an older one has accepted.
     let timeout = Duration::from_secs(arguments.check_timeout);
     check::check(client, (to, false), Some(0), timeout, &BREAKS).await?;
-    let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
+    let lsn = module::activate::order(client, &statement, to).await?;
     table::print(&format!("{to} is active at LSN {lsn}"))?;
     lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
     migration::watch(client, None).await

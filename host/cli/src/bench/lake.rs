@@ -73,8 +73,8 @@ impl Workload for Lake<'_> {
         let catalog = self.choose().await.map_err(Exit::usage)?;
         let (connector, mut frontends) = (&self.site.connector, Vec::new());
         for address in self.site.addresses() {
-            let mut client = connector.connect(address).await?;
-            frontends.push(rest(connector, &mut client, address, &catalog).await?);
+            let client = connector.connect(address).await?;
+            frontends.push(rest(connector, client, &catalog).await?);
         }
         (self.catalog, self.tables) = (Some(catalog), Some(0));
         let name = &self.site.name;

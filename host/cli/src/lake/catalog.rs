@@ -15,12 +15,14 @@ use quorate_lake::{Folder, HoldList, Inventory, Place, Role, State, rows};
 use quorate_refusal::is_error;
 use quorate_wire::errors;
 use tokio::time::{Instant, timeout};
+use tonic::Response;
 
 use super::files::{Files, location};
 use super::remote::{Remote, catalog_refusal, recovery_us};
 use super::rest::Rest;
 use crate::Exit;
 use crate::client::{Client, Connector, Endpoints, call_error, port};
+use crate::login::Access;
 
 /// Time limit for one statement.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -48,8 +50,6 @@ pub struct Catalog {
     pub name: String,
     client: Client,
     connector: Connector,
-    /// The address of the gRPC port.
-    address: String,
     /// The folder of the catalog.
     pub warehouse: Place,
     pub files: Files,
@@ -79,7 +79,7 @@ impl Source {
     pub async fn connect(self, purpose: Purpose) -> Result<Catalog, Exit> {
         let Self { catalog: name, endpoints, keys_file } = self;
         let connector = endpoints.connector().await?;
-        let (mut client, address) = endpoints.reach(&connector).await?;
+        let (mut client, _) = endpoints.reach(&connector).await?;
         let is_too_old = match catalog_refusal(&Remote(client.clone(), TIMEOUT)).await? {
             Some(refusal) if purpose == Purpose::Change => return Err(refusal.into()),
             refusal => refusal.is_some(),
@@ -90,12 +90,11 @@ impl Source {
         let (owner, recovery) = owner(&mut client).await?;
         let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES)
             .with_recovery(move || recovery);
-        let (address, files, must_own) = (address.to_owned(), Files::real(stores.clone()), false);
+        let (files, must_own) = (Files::real(stores.clone()), false);
         Ok(Catalog {
             name,
             client,
             connector,
-            address,
             warehouse,
             files,
             stores,
@@ -123,11 +122,14 @@ async fn owner(client: &mut Client) -> anyhow::Result<((ClusterId, Generation), 
     // The changes of modules would need the privilege to read all rows.
     let (start, kinds) = (Some(Start::FromNow(true)), vec![ChangeKind::Cluster.into()]);
     let request = SubscribeRequest { start, kinds, ..Default::default() };
-    let first = async {
-        let stream = client.subscribe(request).await?;
-        let recovery = recovery_us(&stream);
-        stream.into_inner().message().await.map(|first| (first, recovery))
-    };
+    let first = client.call(true, |mut grpc| {
+        let request = request.clone();
+        async move {
+            let stream = grpc.subscribe(request).await?;
+            let recovery = recovery_us(&stream);
+            stream.into_inner().message().await.map(|first| Response::new((first, recovery)))
+        }
+    });
     let first = timeout(OWNER_TIMEOUT, first).await.context("the frontend does not answer")?;
     let (first, recovery) = first.map_err(|status| call_error(&status))?;
     let first = first.context("the frontend stops")?;
@@ -211,21 +213,31 @@ impl Catalog {
 
     /// Connects to the port for Iceberg's clients.
     pub async fn rest(&self) -> anyhow::Result<Rest> {
-        rest(&self.connector, &mut self.client.clone(), &self.address, &self.name).await
+        rest(&self.connector, self.client.clone(), &self.name).await
     }
 }
 
-/// Connects to the port for Iceberg's clients of the frontend at `address`. `client` is connected
-/// to the same frontend.
-pub async fn rest(
-    connector: &Connector,
-    client: &mut Client,
-    address: &str,
-    catalog: &str,
-) -> anyhow::Result<Rest> {
-    let port = port(client, "rest_port", TIMEOUT).await?.with_context(|| {
-        format!("{address} has no port for Iceberg: set rest_port in its fe.conf")
-    })?;
-    let (url, access) = connector.http(address, port)?;
-    Rest::connect(&url, catalog, &access).await
+/// Connects to the port for Iceberg's clients of the frontend that `client` uses.
+pub async fn rest(connector: &Connector, client: Client, catalog: &str) -> anyhow::Result<Rest> {
+    let frontends = Frontends { connector: connector.clone(), client };
+    let (url, access) = frontends.rest_url().await?;
+    Ok(Rest::connect(&url, catalog, &access).await?.following(frontends))
+}
+
+/// The frontends of a cluster, of which one is in use.
+pub struct Frontends {
+    connector: Connector,
+    client: Client,
+}
+
+impl Frontends {
+    /// Returns the URL for Iceberg's clients, and the access there. The question moves the client
+    /// on if its frontend has failed.
+    pub async fn rest_url(&self) -> anyhow::Result<(String, Access)> {
+        let mut client = self.client.clone();
+        let port = port(&mut client, "rest_port", TIMEOUT).await?.with_context(|| {
+            format!("{} has no port for Iceberg: set rest_port in its fe.conf", client.address())
+        })?;
+        self.connector.http(client.address(), port)
+    }
 }

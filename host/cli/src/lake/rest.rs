@@ -19,6 +19,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use super::catalog::Frontends;
 use crate::login::Access;
 
 /// Characters that need no encoding in a path.
@@ -49,11 +50,13 @@ pub type Properties = BTreeMap<String, String>;
 /// A catalog, or one warehouse of it.
 pub struct Rest {
     client: Client,
-    /// The URL before `/namespaces`.
-    url: String,
+    /// The URL before `/v1`.
+    url: Mutex<String>,
+    /// The part of a path between `/v1` and `/namespaces`.
+    prefix: String,
     access: Access,
-    /// The URL at which the catalog issues tokens.
-    tokens: String,
+    /// The frontends that serve the catalog, unless it is a foreign one.
+    frontends: Option<Frontends>,
     /// The token that is sent with each request.
     token: Mutex<Option<String>>,
     /// The memory of the names and properties since the namespaces were last listed, in bytes.
@@ -118,14 +121,14 @@ impl Rest {
     pub async fn connect(url: &str, warehouse: &str, access: &Access) -> anyhow::Result<Self> {
         let mut options = options(access);
         options.follows_redirects = true;
-        let url = format!("{}/v1", url.trim_end_matches('/').trim_end_matches("/v1"));
         let mut rest = Self {
             client: Client::new(options)?,
+            url: Mutex::new(url.trim_end_matches('/').trim_end_matches("/v1").to_owned()),
+            prefix: String::new(),
             access: access.clone(),
-            tokens: format!("{url}/oauth/tokens"),
+            frontends: None,
             token: Mutex::new(access.token.clone()),
             kept_bytes: AtomicUsize::new(0),
-            url,
         };
         rest.renew_token().await?;
         let config = format!("/config?warehouse={}", encode(warehouse));
@@ -134,9 +137,14 @@ impl Rest {
         let prefix =
             |part: &str| config[part]["prefix"].as_str().filter(|prefix| !prefix.is_empty());
         if let Some(prefix) = prefix("overrides").or_else(|| prefix("defaults")) {
-            rest.url = format!("{}/{prefix}", rest.url);
+            rest.prefix = format!("/{prefix}");
         }
         Ok(rest)
+    }
+
+    /// Lets repeated requests go to the next frontend when one has failed.
+    pub fn following(self, frontends: Frontends) -> Self {
+        Self { frontends: Some(frontends), ..self }
     }
 
     /// Gets a token for the client id and secret: RFC 6749, section 4.4. Returns false if there are
@@ -150,7 +158,8 @@ impl Rest {
         );
         // A redirection would take the secret in the body to any address, also without TLS.
         let client = Client::new(options(&self.access))?;
-        let request = client.request(Method::POST, &self.tokens).body(body);
+        let url = format!("{}/v1/oauth/tokens", self.url.lock());
+        let request = client.request(Method::POST, &url).body(body);
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         let answer =
             read(client.fetch(request, ANSWER_BYTES_MAX).await?).and_then(|answer| parse(&answer));
@@ -310,6 +319,11 @@ impl Rest {
                 return Err(error);
             }
             sleep(backoff.advance()).await;
+            if let Some(frontends) = &self.frontends
+                && let Ok((url, _)) = frontends.rest_url().await
+            {
+                *self.url.lock() = url;
+            }
         }
         bail!("no attempt was made")
     }
@@ -336,7 +350,8 @@ impl Rest {
         path: &str,
         body: Option<&str>,
     ) -> anyhow::Result<Vec<u8>> {
-        let mut request = self.client.request(method, &format!("{}{path}", self.url));
+        let url = format!("{}/v1{}{path}", self.url.lock(), self.prefix);
+        let mut request = self.client.request(method, &url);
         if let Some(token) = &*self.token.lock() {
             request = request.bearer_auth(token);
         }

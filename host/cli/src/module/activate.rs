@@ -1,11 +1,12 @@
 //! `quorate module activate` and `rollback`: print the plan, activate, and follow the migration.
 
 use clap::Args;
+use quorate::proto::client::Consistency;
 use quorate_sql::quote_string;
 
 use super::plan::{ActivationPlan, PlanFacts};
 use super::{TIMEOUT, migration};
-use crate::client::{Client, Endpoints, execute, with_hint};
+use crate::client::{Client, Endpoints, execute, execute_with, result_set, with_hint};
 use crate::interval::{HOURS, MINUTES, SECONDS};
 use crate::{Exit, interval, lasting, table};
 
@@ -136,6 +137,40 @@ pub(super) fn naming(words: &str, name: Option<&str>) -> String {
     name.map_or_else(|| words.to_owned(), |it| format!("{words} {}", quote_string(it)))
 }
 
+/// Runs a statement that activates or schedules `module`, and returns its LSN. If the frontend
+/// fails meanwhile, the next one tells whether the statement must be sent again. The statement has
+/// `FROM`, so that only one of two attempts can succeed.
+pub async fn order(client: &mut Client, statement: &str, module: &str) -> anyhow::Result<u64> {
+    let (first_endpoint, mut is_repeated) = (client.address().to_owned(), false);
+    loop {
+        let error = match execute(client, statement, TIMEOUT).await {
+            Ok(response) => return Ok(response.lsn),
+            Err(error) if client.address() == first_endpoint => return Err(error),
+            Err(error) => error,
+        };
+
+        // The first attempt can also arrive so late that the second one is refused.
+        if let Some(lsn) = ordered_by(client, module).await? {
+            return Ok(lsn);
+        }
+        if is_repeated {
+            return Err(error);
+        }
+        is_repeated = true;
+    }
+}
+
+/// Returns the LSN since which a module is active, or one at which it is scheduled.
+async fn ordered_by(client: &mut Client, module: &str) -> anyhow::Result<Option<u64>> {
+    let statement = format!("SHOW MODULE {}", quote_string(module));
+    let response = execute_with(client, &statement, Consistency::Linearizable, TIMEOUT).await?;
+    let (lsn, shown) = (response.lsn, result_set(response, &statement)?);
+    if table::property(&shown, "State").as_deref() == Some("SCHEDULED") {
+        return Ok(Some(lsn));
+    }
+    Ok(table::property(&shown, "ActiveSinceLsn").map(|since| since.parse()).transpose()?)
+}
+
 impl Activation<'_> {
     async fn plan_or_run(&self, client: &mut Client, show: &ShowArguments) -> Result<(), Exit> {
         if !show.plan {
@@ -156,8 +191,9 @@ impl Activation<'_> {
         // With FROM, the cluster refuses if another module has become active since the plan.
         let from = plan.facts.from_module.as_deref().map_or_else(|| "NONE".into(), quote_string);
         let statement = format!("{} FROM {from}{}", self.head, self.clauses());
-        let lsn = match execute(client, &statement, TIMEOUT).await {
-            Ok(response) => response.lsn,
+        let module = plan.to_module.as_deref().unwrap_or_default();
+        let lsn = match order(client, &statement, module).await {
+            Ok(lsn) => lsn,
             Err(error) => {
                 let hints = self.hints(&plan);
                 return Err(hints.fold(error, |error, hint| with_hint(&error, &hint)).into());

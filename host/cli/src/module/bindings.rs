@@ -7,7 +7,7 @@ use quorate_sql::{quote_ident, quote_string};
 use quorate_wire::errors;
 
 use super::{TIMEOUT, is_refusal};
-use crate::client::{Client, execute, latest_rows};
+use crate::client::{Client, execute_idempotent, latest_rows};
 use crate::{Exit, table};
 
 /// Moves the bindings of the other versions of the rule `name` to `rule`, or only prints the
@@ -61,7 +61,7 @@ pub(super) async fn renew(
         if used == rule {
             table::print(&format!("the binding {binding} uses {rule} already"))?;
         } else if moves {
-            let moved = execute(client, &statement, TIMEOUT).await;
+            let moved = execute_idempotent(client, &statement, TIMEOUT).await;
             let lsn = moved.with_context(|| format!("the binding {binding} has not moved"))?.lsn;
             table::print(&format!("moved the binding {binding} from {used} at LSN {lsn}"))?;
         } else {
