@@ -210,10 +210,14 @@ impl Services {
         }
     }
 
-    /// Waits until this frontend is cut off, and returns the error for a request that has changed
-    /// nothing.
+    /// Waits until this frontend is cut off or dismisses its clients for another reason. Returns
+    /// the error for a request that has changed nothing.
     pub(super) async fn cut_off(&self) -> Failure {
-        self.cluster.node().until_cut_off().await;
+        tokio::select! {
+            biased;
+            () = self.cluster.node().until_cut_off() => {}
+            failure = self.cluster.outage().dismissal() => return failure,
+        }
         let message = "this frontend has no contact with a leader that has a majority; nothing was \
                        changed. Use another frontend, or try again later";
         Failure::of(errors::NO_LEADER, message)
