@@ -314,7 +314,8 @@ impl Machine {
             None => Ok(()),
             Some(reason) => {
                 let message = format!("this frontend cannot serve: {reason}");
-                Err(Failure::of(errors::OTHER, message))
+                // Clients turn to another frontend after this code.
+                Err(Failure::of(errors::NO_LEADER, message))
             }
         }
     }
