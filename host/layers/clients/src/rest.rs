@@ -142,8 +142,7 @@ async fn reply(
     }
     let (login, user) = acting::log_in(services.sessions(), peer, &parts.headers).await?;
     drop(logging_in);
-    let mut session = services.sessions().open(peer.address)?;
-    session.admit(login);
+    let mut session = services.sessions().open_for(peer.address, login)?;
     if let Some(user) = user {
         session.act_for(user)?;
     }

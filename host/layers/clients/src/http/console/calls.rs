@@ -120,9 +120,7 @@ pub(super) fn open(
     peer: &Peer,
     login: Login,
 ) -> Result<Session, Failure> {
-    let mut session = sessions.open(peer.address)?;
-    session.admit(login);
-    Ok(session)
+    sessions.open_for(peer.address, login)
 }
 
 #[derive(Deserialize)]
