@@ -44,6 +44,7 @@ mod disk_limits;
 mod divergence;
 mod documents;
 mod dump;
+mod endpoints;
 mod endurance;
 mod engines;
 mod failover;
