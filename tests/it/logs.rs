@@ -5,7 +5,7 @@ use std::io::{Write, pipe};
 use std::process::Command;
 
 use quorate_tests::daemon::Daemon;
-use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, lake};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, lake, run_program};
 use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::process::Signal;
 use serde_json::Value;
@@ -48,6 +48,22 @@ fn a_setting_brings_the_arguments_of_calls_back() {
 
     let audit = fs::read_to_string(logs.join("fe.audit.log")).expect("there is an audit log");
     assert!(audit.contains("CALL deposit('bob', 100)") && !audit.contains("hunter2"), "{audit}");
+}
+
+#[test]
+fn the_command_escapes_a_text_in_a_pipe_too_and_only_csv_has_it_as_it_is() {
+    let cluster = Cluster::start(1);
+    let rpc = cluster.frontends[0].rpc();
+    let select = "SELECT 'a\\r\u{202e}b' AS t";
+    let printed = |format: &str| {
+        run_program(["sql", "--endpoints", &rpc, "--format", format, select]).expect(0, &[])
+    };
+
+    for format in ["table", "vertical", "json"] {
+        let text = printed(format);
+        assert!(text.contains(r"a\r\u202eb"), "{format}: {text:?}");
+    }
+    assert_eq!(printed("csv"), "t\r\n\"a\r\u{202e}b\"\r\n");
 }
 
 /// Runs a frontend with `--logconsole`, lets it answer a statement, and stops it.

@@ -115,18 +115,33 @@ mod tests {
 
     /// Returns the log of five equal warnings of a library, and of two equal notes.
     fn logged(is_json: bool) -> Vec<String> {
+        log_of(is_json, || {
+            (0..5).for_each(|_| tracing::warn!(target: "h2", to = 7, "a \"hunter2\"\r\nb"));
+            (0..2).for_each(|_| tracing::info!("note"));
+        })
+    }
+
+    fn log_of(is_json: bool, events: impl FnOnce()) -> Vec<String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         let mut form = Form { is_json, ..Form::default() };
         form.secrets.add("hunter2");
         let queue = write_to(Box::new(file.reopen().unwrap()), form.clone()).unwrap();
         let lines = Lines::new(queue, is_json);
         let log = tracing_subscriber::fmt().with_ansi(false).event_format(form);
-        tracing::subscriber::with_default(log.with_writer(lines.clone()).finish(), || {
-            (0..5).for_each(|_| tracing::warn!(target: "h2", to = 7, "a \"hunter2\"\r\nb"));
-            (0..2).for_each(|_| tracing::info!("note"));
-        });
+        tracing::subscriber::with_default(log.with_writer(lines.clone()).finish(), events);
         assert!(lines.finish(Duration::from_secs(60)));
         read_to_string(file.path()).unwrap().lines().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn no_message_and_no_field_controls_the_terminal_of_a_reader() {
+        let text = "a\0\u{1b}[2J\u{9b}\u{202e}\u{2066}\nb";
+        for is_json in [false, true] {
+            let lines = log_of(is_json, || tracing::warn!(field = %text, "{text}"));
+            assert_eq!(lines.len(), 1, "{lines:?}");
+            assert!(lines[0].bytes().all(|byte| matches!(byte, b' '..=b'~')), "{lines:?}");
+            assert_eq!(lines[0].matches(r"\u202e\u2066\nb").count(), 2, "{lines:?}");
+        }
     }
 
     #[test]
