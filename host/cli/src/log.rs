@@ -8,14 +8,14 @@ mod lines;
 mod repeats;
 
 use std::fs::File;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use file::Rolling;
-use form::Form;
+pub use form::Form;
 use lines::Lines;
 use quorate::config::Config;
 use quorate::server::SetLogLevel;
@@ -44,7 +44,7 @@ type Output = Box<dyn Write + Send>;
 pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, Lines, Audit)> {
     let filter = filter(&config.sys_log_level)
         .with_context(|| format!("invalid sys_log_level '{}'", config.sys_log_level))?;
-    let (file, has_colours, audit_file) = outputs(config)?;
+    let (file, audit_file) = outputs(config)?;
     let form = Form { is_json: config.is_log_json(), secrets: config.secrets() };
     let queue =
         write_to(file, form.clone()).context("cannot start the thread that writes the log")?;
@@ -53,7 +53,7 @@ pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, Lines, Audit)> {
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(lines.clone())
-        .with_ansi(has_colours)
+        .with_ansi(false)
         .event_format(form)
         .with_filter_reloading();
     let handle = log.reload_handle();
@@ -74,19 +74,15 @@ pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, Lines, Audit)> {
     Ok((set_level, lines, audit.unwrap_or_else(Audit::off)))
 }
 
-/// Returns the output of the program's log, whether it is a terminal, and that of the audit log.
-fn outputs(config: &Config) -> anyhow::Result<(Output, bool, Option<Output>)> {
+/// Returns the output of the program's log, and that of the audit log.
+fn outputs(config: &Config) -> anyhow::Result<(Output, Option<Output>)> {
     let (folder, settings) = (&config.sys_log_dir, config.logs);
     if settings.to_console {
         let console = file::console().context("cannot write the logs to standard output")?;
-        return Ok((
-            Box::new(console.clone()),
-            io::stdout().is_terminal(),
-            Some(Box::new(console)),
-        ));
+        return Ok((Box::new(console.clone()), Some(Box::new(console))));
     }
     if folder.as_os_str().is_empty() {
-        return Ok((Box::new(io::stderr()), io::stderr().is_terminal(), None));
+        return Ok((Box::new(io::stderr()), None));
     }
     let open = |name, file_bytes, kept| -> anyhow::Result<Output> {
         let file = Rolling::open(folder, name, file_bytes, kept);
@@ -94,7 +90,7 @@ fn outputs(config: &Config) -> anyhow::Result<(Output, bool, Option<Output>)> {
         Ok(Box::new(file.context("cannot handle the signal SIGHUP")?))
     };
     let program = open(PROGRAM, config.program_log_file_bytes(), settings.program_files)?;
-    Ok((program, false, Some(open(AUDIT, settings.file_bytes, settings.audit_files)?)))
+    Ok((program, Some(open(AUDIT, settings.file_bytes, settings.audit_files)?)))
 }
 
 /// Parses a log filter, in which `quorate::cli` names this crate.

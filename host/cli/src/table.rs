@@ -2,14 +2,15 @@
 //! return an error fail only if standard output is closed.
 //!
 //! Names, values and messages can come from any client of the cluster, and a terminal obeys the
-//! control characters in them. So tables and messages have them escaped, also in the log of a CI
-//! job. Output for programs has them escaped only on a terminal.
+//! control characters in them. So these functions escape them, also for a pipe or a file, which
+//! may end on a terminal too. JSON keeps its value.
 
-use std::io::{IsTerminal, Write, stderr, stdout};
+use std::io::{Write, stderr, stdout};
 
 use comfy_table::{Row as TableRow, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate::proto::client::{Row, Rows, Value, value};
+use quorate::types::escape_controls;
 
 pub fn print_rows(rows: &Rows) -> std::io::Result<()> {
     let header = rows.columns.iter().map(|column| &column.name);
@@ -22,37 +23,17 @@ pub fn print_table<R: Into<TableRow>>(
 ) -> std::io::Result<()> {
     let mut table = Table::new();
     table.load_style(presets::ASCII_FULL_CONDENSED).set_header(header).add_rows(rows);
-    print(&escaped(&table.to_string()))
+    print(&table.to_string())
 }
 
 pub fn print(line: &str) -> std::io::Result<()> {
-    write_line(stdout(), line)
+    writeln!(stdout(), "{}", escape_controls(line))
 }
 
 /// Prints a message to standard error. Ignores errors, because the command must continue if
 /// standard error is closed.
 pub fn print_error(line: &str) {
-    let _ = writeln!(stderr(), "{}", escaped(line));
-}
-
-fn write_line(mut stream: impl Write + IsTerminal, line: &str) -> std::io::Result<()> {
-    match stream.is_terminal() {
-        true => writeln!(stream, "{}", escaped(line)),
-        false => writeln!(stream, "{line}"),
-    }
-}
-
-/// Escapes the control characters of a text, except for tabs and the ends of its lines.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            '\n' | '\t' => out.push(character),
-            character if character.is_control() => out.extend(character.escape_default()),
-            character => out.push(character),
-        }
-    }
-    out
+    let _ = writeln!(stderr(), "{}", escape_controls(line));
 }
 
 /// Returns a progress bar on standard error. `template` is a template of `indicatif`.
@@ -89,29 +70,5 @@ pub fn text(cell: &Value) -> String {
         Some(value::Value::Bytes(v)) => {
             std::str::from_utf8(v).map_or_else(|_| hex::encode(v), str::to_owned)
         }
-    }
-}
-
-/// Returns JSON without the control characters that its strings may contain as they are. So a
-/// terminal shows valid JSON.
-pub fn inert_json(json: &str) -> String {
-    let mut out = String::with_capacity(json.len());
-    for character in json.chars() {
-        match character {
-            '\u{7f}'..='\u{9f}' => out += &format!("\\u{:04x}", u32::from(character)),
-            character => out.push(character),
-        }
-    }
-    out
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_terminal_gets_no_control_characters() {
-        assert_eq!(escaped("a\x1b]0;title\x07b\r\u{9b}2Jc"), r"a\u{1b}]0;title\u{7}b\r\u{9b}2Jc");
-        assert_eq!(escaped("| Größe |\n|\t東 |"), "| Größe |\n|\t東 |");
     }
 }

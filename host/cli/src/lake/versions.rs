@@ -92,7 +92,7 @@ impl Target {
         if let Some(why) = response.as_ref().err().and_then(failure_in).filter(|_| self.json) {
             let error = serde_json::json!({ "code": why.code, "message": why.message });
             // The exit code must be that of the statement, also if the output is closed.
-            _ = table::print(&table::inert_json(&error.to_string()));
+            _ = table::print(&error.to_string());
         }
         let response = match response {
             Ok(response) => response,

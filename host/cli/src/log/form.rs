@@ -1,9 +1,13 @@
 //! Formats an event as text, or as a JSON object.
+//!
+//! Events contain texts of clients. Such a text must not look like another event, nor control a
+//! terminal. So a line has no escape sequence at all, not even for colours.
 
 use std::fmt;
 use std::time::SystemTime;
 
 use quorate::config::secrets::Secrets;
+use quorate::types::escape_controls;
 use serde_json::{Map, Value};
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
@@ -30,7 +34,10 @@ where
         event: &Event<'_>,
     ) -> fmt::Result {
         if !self.is_json {
-            return Format::default().format_event(context, writer, event);
+            let mut text = String::new();
+            Format::default().format_event(context, Writer::new(&mut text), event)?;
+            let text = escape_controls(text.strip_suffix('\n').unwrap_or(&text));
+            return writeln!(writer, "{}", text.replace('\n', "\\n"));
         }
         let mut fields = Fields { values: Map::new(), secrets: &self.secrets };
         event.record(&mut fields);
@@ -46,15 +53,8 @@ pub fn line(level: Level, target: &str, mut fields: Map<String, Value>) -> Strin
     let message = fields.remove("message").unwrap_or_else(|| "".into());
     let fields = Value::Object(fields);
     let head = format!(r#""timestamp":"{time}","level":"{level}","target":{target}"#);
-    let mut line = String::new();
-    for letter in format!(r#"{{{head},"message":{message},"fields":{fields}}}"#).chars() {
-        // JSON allows some characters that control a terminal, or that end a line for some readers.
-        match letter.is_control() || matches!(letter, '\u{2028}'..='\u{202e}') {
-            true => line += &format!("\\u{:04x}", u32::from(letter)),
-            false => line.push(letter),
-        }
-    }
-    line + "\n"
+    let line = format!(r#"{{{head},"message":{message},"fields":{fields}}}"#);
+    format!("{}\n", escape_controls(&line))
 }
 
 /// Collects the fields of an event. Hides secrets in each value, because doing that in the whole

@@ -1,6 +1,4 @@
 //! Writes each event as one line, unless [`Repeats`] leaves it out.
-//!
-//! Events contain texts of clients. A text with a line break must not look like another event.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -84,8 +82,7 @@ impl<'a> MakeWriter<'a> for Lines {
 
 impl Write for Line<'_> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        let line = String::from_utf8_lossy(event.strip_suffix(b"\n").unwrap_or(event));
-        let line = line.replace('\n', "\\n").replace('\r', "\\r");
+        let line = String::from_utf8_lossy(event.strip_suffix(b"\n").unwrap_or(event)).into_owned();
         // Both forms begin with the time, which has neither a blank nor a comma.
         let timeless = line.trim_start_matches(|c| c != ' ' && c != ',');
         let warning = (self.level <= Level::WARN).then_some(timeless);

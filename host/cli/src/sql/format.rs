@@ -1,7 +1,7 @@
 //! The forms in which `quorate sql` prints results.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal, stdout};
+use std::io::{IsTerminal, Write, stdout};
 
 use clap::ValueEnum;
 use quorate::proto::client::execute_response::Body;
@@ -49,11 +49,9 @@ impl Format {
             Self::Table => table::print_rows(rows),
             Self::Vertical => table::print(&vertical(rows)),
             Self::Json => table::print(&json(rows)),
-            Self::Csv => {
-                // Records end with CR LF, but a terminal would get the CR escaped.
-                let end = if stdout().is_terminal() { "" } else { "\r" };
-                csv(rows).iter().try_for_each(|record| table::print(&format!("{record}{end}")))
-            }
+            Self::Csv if stdout().is_terminal() => table::print(&csv(rows).join("\n")),
+            // CSV has no escapes, so a program must get the values as they are.
+            Self::Csv => csv(rows).iter().try_for_each(|record| writeln!(stdout(), "{record}\r")),
         }
     }
 }
@@ -87,7 +85,7 @@ fn json(rows: &Rows) -> String {
             |((key, column), value)| format!("{}:{}", json!(key), json_value(column, value));
         format!("{{{}}}", cells.map(field).collect::<Vec<_>>().join(","))
     };
-    table::inert_json(&format!("[{}]", rows.rows.iter().map(object).collect::<Vec<_>>().join(",")))
+    format!("[{}]", rows.rows.iter().map(object).collect::<Vec<_>>().join(","))
 }
 
 /// Returns a different key for each column. A repeated name gets `_2`, `_3` and so on.
@@ -176,7 +174,7 @@ mod tests {
             r#"[{"a":null,"a_3":"","a_2":18446744073709551615,"d":12345678901234567890.10,"#,
             r#""b":{"hex":"ff00"},"t,":"\"1\"\n\u009b","n":"NaN"}]"#
         );
-        assert_eq!(json(&mixed()), wanted);
+        assert_eq!(quorate::types::escape_controls(&json(&mixed())), wanted);
         assert_eq!(json(&Rows::default()), "[]");
     }
 

@@ -7,7 +7,6 @@ use serde_json::json;
 
 use super::ask::Backup;
 use super::judge::{Frontend, Report, Role, State};
-use crate::table;
 
 /// The number of columns of a terminal at which lines are wrapped.
 const WIDTH: usize = 100;
@@ -17,12 +16,12 @@ const LABEL_WIDTH: usize = 10;
 pub fn json(report: &Report, backup: &Backup) -> String {
     let mut all = json!(report);
     all["backup"] = json!(backup);
-    table::inert_json(&all.to_string())
+    all.to_string()
 }
 
 /// Returns the JSON for a cluster of which no frontend answers.
 pub fn unreachable(reason: &str) -> String {
-    table::inert_json(&json!({ "state": "unreachable", "problems": [reason] }).to_string())
+    json!({ "state": "unreachable", "problems": [reason] }).to_string()
 }
 
 pub fn text(report: &Report, backup: &Backup) -> String {

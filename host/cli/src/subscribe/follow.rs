@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use quorate::proto::client::subscribe_request::Start;
 use quorate::proto::client::{Change, SubscribeRequest, SubscribeResponse};
-use quorate::types::Backoff;
+use quorate::types::{Backoff, escape_controls};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status, Streaming};
 
@@ -194,7 +194,7 @@ impl Follower {
             if !self.position.takes(&change) {
                 continue;
             }
-            writeln!(out, "{}", json::change(change))?;
+            writeln!(out, "{}", escape_controls(&json::change(change).to_string()))?;
             self.printed += 1;
             if self.arguments.limit.is_some_and(|limit| self.printed >= limit) {
                 out.flush()?;

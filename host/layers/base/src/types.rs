@@ -14,6 +14,7 @@ pub mod cancel;
 mod command;
 mod consensus;
 mod entry;
+mod escape;
 mod event_position;
 mod external;
 mod frontend;
@@ -51,6 +52,7 @@ pub use consensus::{
     TypeConfig, Vote,
 };
 pub use entry::{Batch, BatchHeader, BatchReply, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX};
+pub use escape::escape_controls;
 pub use event_position::EventPosition;
 pub use external::{
     ExternalCommand, ExternalUser, Group, Integration, Properties, PublicKey, Published,

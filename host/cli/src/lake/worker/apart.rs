@@ -76,6 +76,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let first = (Link::open(client).await?, address);
     let mut signals = StopSignals::new()?;
     let lines = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false);
+    let lines = lines.event_format(crate::log::Form::default());
     lines.try_init().map_err(|error| anyhow!("cannot start the log: {error}"))?;
     warnings.iter().chain(&engines.warnings()).for_each(|warning| tracing::warn!("{warning}"));
 

@@ -7,7 +7,7 @@ use quorate_sql::AliasedCatalog;
 use quorate_wire::Place;
 
 use super::AuditFormat;
-use crate::types::{format_time, wall_clock_us};
+use crate::types::{escape_controls, format_time, wall_clock_us};
 
 /// The size of a line with a short statement, in bytes.
 const USUAL_LINE_BYTES: usize = 512;
@@ -184,13 +184,12 @@ impl Field<'_> {
         if text.bytes().all(|byte| matches!(byte, b' '..=b'{')) {
             return line.push_str(text);
         }
-        for letter in text.chars() {
+        for letter in escape_controls(text).chars() {
             match letter {
                 '\n' => line.push_str("\\n"),
-                '\r' => line.push_str("\\r"),
                 '\t' => line.push_str("\\t"),
                 '|' if !is_last => line.push_str("\\u007c"),
-                letter => put_letter(line, letter),
+                letter => line.push(letter),
             }
         }
     }
@@ -199,20 +198,10 @@ impl Field<'_> {
         match self {
             Self::Text(text) => {
                 let quoted = serde_json::Value::from(*text).to_string();
-                quoted.chars().for_each(|letter| put_letter(line, letter));
+                line.push_str(&escape_controls(&quoted));
             }
             Self::Number(_) | Self::Flag(_) => self.put_text(line, true),
         }
-    }
-}
-
-/// Appends a character. Escapes those that make a terminal or an editor show something else than
-/// the line has: control characters, separators of lines, and changes of the direction of writing.
-fn put_letter(line: &mut String, letter: char) {
-    if letter.is_control() || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
-        let _ = write!(line, "\\u{:04x}", u32::from(letter));
-    } else {
-        line.push(letter);
     }
 }
 
