@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use quorate::compile_cache::COMPILED_MODULES;
+use quorate::storage::{Note, Notes};
 use quorate_tests::files::files;
-use quorate_tests::{Ca, Cluster, Frontend, disk_faults, eventually, modules, run_program};
+use quorate_tests::{Ca, Cluster, Daemon, Frontend, disk_faults, eventually, modules, run_program};
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -95,6 +96,57 @@ fn another_secret_and_a_certificate_of_another_ca_are_named() {
     ours.secure(&mut leader, "require");
     leader.start_and_wait();
     wait_problem(&leader, &observer, "unreachable", "TLS failed: invalid peer certificate");
+}
+
+#[test]
+fn a_start_that_has_lost_a_setting_fails_or_says_so_at_the_terminal() {
+    let dir = crate::folder();
+    let [first, second] = ["fe1", "fe2"].map(|name| Daemon::new(&dir.path().join(name)));
+    let tls_dir = format!("tls_dir={}", secret(dir.path().join("secret")));
+    let with_tls = ["--set", tls_dir.as_str()];
+    first.started(&with_tls);
+    first.mariadb().ok(&format!("ALTER SYSTEM ADD OBSERVER \"{}\"", second.address()));
+    let helper = first.address();
+    let more = ["--helper", helper.as_str(), "--set", "http_hosts=catalog"];
+    second.started(&[&with_tls[..], &more[..]].concat());
+    second.stop(&[]).expect(0, &[]);
+
+    second.start(&[]).expect(2, &["tls_dir was set at the last start"]);
+    second.start(&with_tls).expect(0, &["http_hosts was set at the last start"]);
+    second.stop(&[]).expect(0, &[]);
+
+    // This is all that an earlier start in a network leaves of its address.
+    let notes = Notes::Folder(second.meta_dir());
+    notes.set(Note::Host, Some("192.0.2.7".to_owned())).expect("a test may write files");
+    let ended = second.start(&with_tls);
+    assert_ne!(ended.code, Some(0), "{ended:?}");
+    assert!(ended.err.contains("registered at 192.0.2.7"), "{ended:?}");
+    assert!(ended.err.contains("priority_networks"), "{ended:?}");
+}
+
+#[test]
+fn a_frontend_whose_files_would_stop_its_next_start_is_not_healthy_and_may_not_stop() {
+    let dir = crate::folder();
+    let (conf, keys) = (dir.path().join("fe.conf"), dir.path().join("storage.keys"));
+    let write = |file: &Path, text: &str| fs::write(file, text).expect("a test may write files");
+    let good = format!("storage_keys_file = {}\n", keys.display());
+    write(&conf, &good);
+    write(&keys, "");
+    let [leader, observer] = leader_and_observer(dir.path(), |frontend| {
+        frontend.set_environment("QUORATE_CONF", &conf.to_string_lossy());
+    });
+    let (rpc, address) = (leader.rpc(), observer.address());
+    let status = ["status", "--endpoints", &rpc, "--can-stop", &address];
+
+    write(&conf, &format!("{good}query_mem_limit = much\n"));
+    wait_problem(&leader, &observer, "cannot_restart", "fe.conf:2");
+    run_program(status).expect(6, &["degraded", "could not start again"]);
+    write(&conf, &good);
+    wait_healthy(&leader);
+    run_program(status).expect(0, &[]);
+
+    write(&keys, "AWS_ENDPOINT_URL=127.0.0.1:1\n");
+    wait_problem(&leader, &observer, "cannot_restart", "storage_keys_file");
 }
 
 #[test]

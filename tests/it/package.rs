@@ -63,6 +63,25 @@ impl Unpacked {
 }
 
 #[test]
+fn the_tarball_of_a_new_release_leaves_the_configuration_as_it_is() {
+    let dir = crate::folder();
+    make(dir.path());
+    let home = dir.path().join("home");
+    fs::create_dir(&home).expect("a test may create folders");
+    let run = |script: &str| {
+        let mut bash = Command::new("bash");
+        bash.args(["-euc", script]).current_dir(&home);
+        Ended::of(bash.env_remove("QUORATE_CONF").env_remove("QUORATE_HOME")).expect(0, &[])
+    };
+    let unpack = "tar -xzf ../quorate-*.tar.gz --strip-components 1";
+
+    let first = run(&format!("{unpack}; bin/start_fe.sh --version; cat conf/fe.conf"));
+    assert!(first.contains("# priority_networks"), "{first}");
+    let kept = run(&format!("echo rest_port=1 > conf/fe.conf; {unpack}; cat conf/fe.conf"));
+    assert_eq!(kept, "rest_port=1\n");
+}
+
+#[test]
 fn the_debian_package_has_program_configuration_and_a_manual_for_each_command() {
     let package = Unpacked::new();
     let files_kept = ["default/quorate", "needrestart/conf.d/quorate.conf", "quorate/fe.conf"];

@@ -9,6 +9,8 @@ use quorate_tests::{Ca, Cluster, Ended, Frontend, binary, eventually};
 use rcgen::{CertificateParams, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 use rustix::process::Signal;
 
+use crate::causes::wait_problem;
+
 const HOST: &str = "127.0.0.1";
 
 /// Replaces the certificate in `tls_dir` by one of a company's template for servers.
@@ -92,6 +94,7 @@ fn a_secret_that_the_others_lack_is_used_only_when_they_have_it_too() {
     eventually("doctor knows the other frontend", || {
         doctor(&cluster.frontends[1]).out.contains(&objection).then_some(())
     });
+    wait_problem(&cluster.frontends[0], &cluster.frontends[1], "cannot_restart", &objection);
 
     give(0, &new);
     cluster.frontends[0].signal(Signal::HUP);
@@ -100,6 +103,10 @@ fn a_secret_that_the_others_lack_is_used_only_when_they_have_it_too() {
         cluster.frontends.iter().all(uses).then_some(())
     });
     assert_eq!(cluster.frontends[1].metric("quorate_tls_reload_failed"), Some(0.0));
+    eventually("no frontend has a problem", || {
+        let shown = cluster.frontends[0].mariadb().run("SHOW FRONTENDS").ok()?;
+        (!shown.text.contains("cannot_restart")).then_some(())
+    });
     cluster.frontends[1].kill();
     cluster.frontends[1].start_and_wait();
     let client = cluster.frontends[1].mariadb();
