@@ -2,13 +2,14 @@
 #
 #   home      QUORATE_HOME or STARROCKS_HOME, else the folder above this one
 #   program   quorate beside these scripts, in home, in home/bin, on the PATH, or built in home/target
-#   conf      QUORATE_CONF, else home/conf/fe.conf if it is there
+#   conf      QUORATE_CONF, else home/conf/fe.conf, which begins as a copy of fe.conf.example
+#   logs      LOG_DIR, else home/log, unless the configuration names a folder
 #
 # Works in home, so that relative paths begin there, also those in the configuration.
 
 here=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)
 home=${QUORATE_HOME:-${STARROCKS_HOME:-$(dirname "$here")}}
-export QUORATE_HOME=$home STARROCKS_HOME=$home
+export QUORATE_HOME=$home STARROCKS_HOME=$home LOG_DIR=${LOG_DIR:-$home/log}
 
 find_program() {
     local built=${CARGO_TARGET_DIR:-$home/target} candidate
@@ -24,7 +25,11 @@ find_program() {
 }
 
 program=$(find_program)
-if [ -z "${QUORATE_CONF:-}" ] && [ -f "$home/conf/fe.conf" ]; then
-    export QUORATE_CONF=$home/conf/fe.conf
+conf=$home/conf/fe.conf
+if [ -z "${QUORATE_CONF:-}" ]; then
+    if [ ! -e "$conf" ] && [ -f "$conf.example" ] && [ -w "$home/conf" ]; then
+        cp "$conf.example" "$conf"
+    fi
+    [ ! -f "$conf" ] || export QUORATE_CONF=$conf
 fi
 cd "$home"

@@ -37,12 +37,13 @@ for tool in dpkg-deb dpkg-shlibdeps python3 strip; do
 done
 
 # The files of the packages, as: mode, source, path in the Debian package, path in the tarball.
+# The tarball has no file that operators edit, because tar would replace it in an upgrade.
 files="
 755 PROGRAM               usr/bin/quorate                         bin/quorate
 755 bin/start_fe.sh       -                                       bin/start_fe.sh
 755 bin/stop_fe.sh        -                                       bin/stop_fe.sh
 644 bin/fe_env.sh         -                                       bin/fe_env.sh
-644 conf/fe.conf          etc/quorate/fe.conf                     conf/fe.conf
+644 conf/fe.conf          etc/quorate/fe.conf                     conf/fe.conf.example
 644 conf/quorate.env      etc/default/quorate                     -
 644 conf/needrestart.conf etc/needrestart/conf.d/quorate.conf     -
 644 conf/quorate.service  usr/lib/systemd/system/quorate.service  conf/quorate.service

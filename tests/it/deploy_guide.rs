@@ -112,7 +112,8 @@ impl Site {
                     let (_, file) = first.split_once(": ").expect("the first line names the file");
                     for machine in machines(&block.text) {
                         let conf = self.here(file, machine);
-                        let mut text = std::fs::read_to_string(&conf).expect("it was installed");
+                        // The tarball has only an example of this file.
+                        let mut text = std::fs::read_to_string(&conf).unwrap_or_default();
                         text.push_str(&self.here(&block.text, machine));
                         // Other tests share the processor here, so elections need longer timeouts
                         // than in the guide.
