@@ -8,15 +8,28 @@ use std::path::Path;
 use quorate_wire::Description;
 
 use super::{mounts, root_password};
+use crate::cluster::membership::announce::is_reachable;
 use crate::config::encoding;
 use crate::config::reader::{self, Entry};
 use crate::config::secrets::shown_path;
-use crate::config::{Config, ConfigError, has_data, text};
+use crate::config::{ADDRESS_KEYS, Config, ConfigError, Port, has_data, text};
 use crate::documents::{EngineKeys, Stores};
 use crate::security::{Tls, TlsEffect};
 use crate::state_machine::StateSummary;
-use crate::storage::{StateDirectories, StateStore};
+use crate::storage::{Note, Notes, StateDirectories, StateStore};
 use crate::types::{Address, NodeId};
+
+/// The keys, besides those of the ports, without which a frontend starts but fails some callers.
+const SERVING_KEYS: [&str; 8] = [
+    "tls_dir",
+    "trusted_networks",
+    "peer_networks",
+    "initial_members",
+    "http_hosts",
+    "allowed_origins",
+    "storage_keys_file",
+    "engine_keys_file",
+];
 
 /// Checks the files of a configuration. Returns warnings about them. `joins` is true if the start
 /// has helpers.
@@ -31,7 +44,7 @@ pub fn check_files(config: &Config, joins: bool) -> Result<Vec<String>, ConfigEr
 /// The warnings about a file, or the reason why it cannot be used.
 type Checked = Result<Vec<String>, ConfigError>;
 
-/// Returns the result for each key that names files.
+/// Returns the result for each key that names files, and for the settings that may have been lost.
 pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked)> {
     let of_key = |key: &'static str, result: Result<Vec<String>, String>| {
         let source_name = config.source_of(key).to_owned();
@@ -67,6 +80,8 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
         of_keys("storage_keys_file", storage, Stores::of_frontend(config).check_keys()),
         of_keys("engine_keys_file", engines, EngineKeys::check(engines)),
         ("tls_dir", certificates(config, joins)),
+        ("priority_networks", lost_address(config, joins)),
+        ("settings", lost_settings(config, joins)),
     ];
     let unmounted = mounts::check(config).err().map(|error| ("meta_dir", Err(error)));
     unmounted.into_iter().chain(all).map(hidden).collect()
@@ -83,6 +98,54 @@ fn certificates(config: &Config, joins: bool) -> Checked {
         return Err(ConfigError { source_name, message, transient: false });
     }
     Ok(faults.into_iter().map(|fault| fault.message).collect())
+}
+
+/// Checks that a frontend which is registered in a network does not listen on this machine only.
+/// One that is alone still serves local clients, so it gets a warning.
+fn lost_address(config: &Config, joins: bool) -> Checked {
+    if !config.bind_address.is_loopback() {
+        return Ok(Vec::new());
+    }
+    let noted = Notes::Folder(config.meta_dir.clone()).get(Note::Host).ok().flatten();
+    let registered = noted.or_else(|| Some(registered_address(&config.meta_dir)?.to_string()));
+    let Some(host) = registered.filter(|host| !is_reachable(&config.frontend_address, host)) else {
+        return Ok(Vec::new());
+    };
+
+    let message = format!(
+        "this frontend is registered at {host}, but would listen only on {}, where no other \
+         machine reaches it: set priority_networks or frontend_address as before",
+        config.bind_address
+    );
+    if !has_peers(config, joins) {
+        return Ok(vec![message]);
+    }
+    // With unchanged settings, the machine may get its address later.
+    let transient = config.has_run_with(&ADDRESS_KEYS);
+    let source_name = config.source_of("priority_networks").to_owned();
+    Err(ConfigError { source_name, message, transient })
+}
+
+/// Names the keys that the last start has had and that nothing sets now, as after `fe.conf` was
+/// replaced. Without its `tls_dir`, the other frontends would refuse this one.
+fn lost_settings(config: &Config, joins: bool) -> Checked {
+    if !config.has_run_with(&[]) {
+        return Ok(Vec::new());
+    }
+    let keys = Port::ALL.map(Port::key).into_iter().chain(SERVING_KEYS);
+    let lost: Vec<_> =
+        keys.filter(|key| !config.is_set(key) && !config.has_run_with(&[*key])).collect();
+
+    let notice = |key: &str| format!("{key} was set at the last start, and is not set now");
+    if lost.contains(&"tls_dir") && has_peers(config, joins) {
+        let message = format!(
+            "{}, so the other frontends may refuse this one: set it again, or give it an empty \
+             value if they use no such files either",
+            notice("tls_dir")
+        );
+        return Err(ConfigError { source_name: "defaults".to_owned(), message, transient: false });
+    }
+    Ok(lost.into_iter().map(|key| notice(key) + "; set it again if callers rely on it").collect())
 }
 
 /// Returns whether a frontend has other frontends to talk to, or is about to.

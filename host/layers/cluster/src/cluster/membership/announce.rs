@@ -304,7 +304,7 @@ async fn propose(cluster: &Cluster, command: HostCommand) -> Result<(), String> 
 
 /// Returns whether other frontends can reach the host `mine`, given that they reached `registered`.
 /// A start without `frontend_address` must not replace a working address by a local one.
-pub(in crate::cluster) fn is_reachable(mine: &str, registered: &str) -> bool {
+pub fn is_reachable(mine: &str, registered: &str) -> bool {
     let is_local = |host: &str| {
         host.eq_ignore_ascii_case("localhost")
             || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
