@@ -70,6 +70,16 @@ impl Local {
         self.cluster.machine().view().active().is_some()
     }
 
+    /// Returns whether `root` has a password in the applied state.
+    pub fn has_root_password(&self) -> bool {
+        !self.cluster.machine().view().accounts().is_open()
+    }
+
+    /// Reports why the present settings would stop the next start, or that they would not.
+    pub fn set_restart_obstacle(&self, obstacle: Option<String>) {
+        self.cluster.note_restart_obstacle("settings", obstacle);
+    }
+
     /// Waits until a module is active whose description `fits`.
     pub async fn until_active(&self, fits: fn(&Description) -> bool) {
         let machine = self.cluster.machine();

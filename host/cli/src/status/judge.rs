@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::net::IpAddr;
 
-use quorate::types::FrontendProblem;
+use quorate::types::{FrontendProblem, FrontendProblemKind as Kind};
 use serde::Serialize;
 
 use super::split;
@@ -151,10 +151,17 @@ impl Frontend {
 
     fn is_healthy_voter(&self) -> bool {
         // The leader reports the cluster's time, which is no fault of its own. A slow disk
-        // still votes, and stores entries unless it lags. A failed module stops neither.
-        use quorate::types::FrontendProblemKind::{ModuleFailed, SlowDisk, TimeAhead};
-        let is_own = |it: &FrontendProblem| !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed);
+        // still votes, and stores entries unless it lags. A failed module stops neither, nor does
+        // a mistake in a file that only the next start reads.
+        use Kind::{CannotRestart, ModuleFailed, SlowDisk, TimeAhead};
+        let is_own = |it: &FrontendProblem| {
+            !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed | CannotRestart)
+        };
         self.votes && self.trouble_of(is_own).is_none()
+    }
+
+    fn cannot_restart(&self) -> bool {
+        self.reported.iter().any(|problem| problem.kind == Kind::CannotRestart)
     }
 
     /// Returns whether a text is the name, the host, or the host and a port of this frontend. The
@@ -230,7 +237,9 @@ impl View {
         let left = self.count(|one| one.is_healthy_voter() && !stops(one));
         let needed = self.majority();
         let changing = self.frontends.iter().find(|one| one.is_changing());
-        let (allowed, reason) = match (obstacle, changing) {
+        let stranded = self.frontends.iter().find(|one| stops(one) && one.cannot_restart());
+        let stranded = stranded.map(|one| format!("{} could not start again", one.address()));
+        let (allowed, reason) = match (obstacle.or(stranded.as_ref()), changing) {
             (Some(obstacle), _) => (false, obstacle.clone()),
             _ if self.count(|one| one.votes && stops(one)) == 0 && left >= needed => {
                 (true, "no voter would stop".to_owned())
@@ -376,6 +385,14 @@ mod tests {
             assert_eq!(state(&view), State::Degraded);
             assert!(!may_stop(&view, &["fe1"]) && may_stop(&view, &["fe2"]));
         }
+    }
+
+    #[test]
+    fn a_voter_that_could_not_start_again_counts_but_may_not_stop() {
+        let mut view = cluster(3);
+        view.frontends[2].reported = vec![Kind::CannotRestart.of("fe.conf:3: a wrong line")];
+        assert_eq!(state(&view), State::Degraded);
+        assert!(may_stop(&view, &["fe1"]) && !may_stop(&view, &["fe2"]));
     }
 
     #[test]

@@ -61,6 +61,8 @@ pub enum FrontendProblemKind {
     StoreFailed,
     /// Its helper, or the frontend at its former address, belongs to another cluster or to a copy.
     ForeignHelper,
+    /// It runs, but its settings or certificates have changed so that it could not start again.
+    CannotRestart,
     /// A kind of a later release, or a problem without a kind of its own.
     // Serde needs it last.
     #[serde(other)]

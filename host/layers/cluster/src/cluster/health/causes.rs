@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::Health;
 use super::status::Asked;
+use crate::cluster::Cluster;
 use crate::proto::cluster::Cause;
 use crate::state_machine::MachineView;
 use crate::types::{FrontendProblem, FrontendProblemKind as Kind, Lsn, ModuleDigest, NodeId};
@@ -38,6 +39,8 @@ pub(in crate::cluster) struct Causes {
     moves: Mutex<BTreeMap<NodeId, (Instant, String)>>,
     /// The problems that the helpers have shown.
     helpers: Mutex<Vec<String>>,
+    /// The reasons why the next start would fail, by the files in which they lie.
+    restart: Mutex<BTreeMap<&'static str, String>>,
 }
 
 impl Causes {
@@ -82,6 +85,17 @@ impl Causes {
     }
 }
 
+impl Cluster {
+    /// Records why this frontend could not start again with some of its files, or that it could.
+    pub fn note_restart_obstacle(&self, files: &'static str, obstacle: Option<String>) {
+        let mut obstacles = self.causes().restart.lock();
+        match obstacle {
+            Some(reason) => obstacles.insert(files, format!("it could not start again: {reason}")),
+            None => obstacles.remove(files),
+        };
+    }
+}
+
 fn awaits_join(view: &MachineView, node: NodeId) -> bool {
     view.frontend(node).is_some_and(|frontend| !frontend.has_joined())
 }
@@ -109,6 +123,7 @@ impl Health {
             own.push(Kind::StoreFailed.of(outage));
         }
         own.extend(causes.helpers.lock().iter().map(|problem| Kind::ForeignHelper.of(problem)));
+        own.extend(causes.restart.lock().values().map(|problem| Kind::CannotRestart.of(problem)));
 
         let id = cluster.identity().node.0;
         let mut all: Vec<_> = own.into_iter().map(|problem| (id, problem)).collect();
