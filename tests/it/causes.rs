@@ -150,6 +150,29 @@ fn a_frontend_whose_files_would_stop_its_next_start_is_not_healthy_and_may_not_s
 }
 
 #[test]
+fn without_a_majority_the_status_and_new_frontends_name_the_recovery() {
+    let dir = crate::folder();
+    let mut cluster = Cluster::start_with(2, Some(modules::KV));
+    cluster.frontends[1].kill();
+    let (survivor, lost) = (&cluster.frontends[0], &cluster.frontends[1]);
+    let status = eventually("there is no majority", || {
+        let ended = run_program(["status", "--json", "--endpoints", &survivor.rpc()]);
+        (ended.code == Some(5)).then_some(ended)
+    });
+    status.expect(5, &["quorate recover", "restore a backup"]);
+
+    let [mut stranger, mut successor] = ["stranger", "successor"]
+        .map(|name| Frontend::new(&dir.path().join(name), Some(survivor.address()), None));
+    successor.ports = lost.ports;
+    for frontend in [&mut stranger, &mut successor] {
+        frontend.start();
+        eventually("the new frontend names the recovery", || {
+            frontend.log().contains("quorate recover").then_some(())
+        });
+    }
+}
+
+#[test]
 fn a_frontend_that_cannot_join_has_the_reason_in_its_row() {
     let dir = crate::folder();
     let mut cluster = Cluster::start_with(1, Some(modules::KV));
