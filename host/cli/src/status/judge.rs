@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::net::IpAddr;
 
-use quorate::types::{FrontendProblem, FrontendProblemKind as Kind};
+use quorate::types::{FrontendProblem, FrontendProblemKind as Kind, MAJORITY_CURE};
 use serde::Serialize;
 
 use super::split;
@@ -289,6 +289,7 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
     }
     let can_stop = (!stopping.is_empty()).then(|| view.stop(stopping, problems.first()));
     let state = if !view.has_majority() {
+        problems.push(MAJORITY_CURE.to_owned());
         State::NoMajority
     } else if problems.is_empty() && !is_troubled {
         State::Healthy

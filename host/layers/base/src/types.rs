@@ -73,7 +73,7 @@ pub use module_command::{
 };
 pub use outcome::{Outcome, Rejection};
 pub use pages::Pages;
-pub use problem::{FrontendProblem, FrontendProblemKind};
+pub use problem::{FrontendProblem, FrontendProblemKind, MAJORITY_CURE};
 pub use raft_type::{RaftType, decode_entry, encode_entry};
 pub use read_set::{KeyRange, READ_RANGES_MAX, ReadRecorder, ReadSet, Reads, RecordingView};
 pub use room::Room;

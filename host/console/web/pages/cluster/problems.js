@@ -61,7 +61,7 @@ function ofFrontend(row) {
   const [address, kinds] = [addressOf(row), kindsOf(row)];
   if (row.Alive !== "true" && !kinds.includes("not_joined")) {
     const cure =
-      "Start it again. If its disk is lost, drop it with ALTER SYSTEM DROP, and add a new one.";
+      "Start it again. If its disk is lost and a leader is left, drop it with ALTER SYSTEM DROP, and add a new one.";
     const what = `${address} does not answer${row.ErrMsg && `: ${row.ErrMsg}`}`;
     return [{ tone: "bad", what, cure }];
   }
@@ -97,7 +97,7 @@ export function problems({ frontends, warnings, backups, metrics, hasCatalog }) 
       !hasLeader,
       "bad",
       "There is no leader, so writes wait",
-      "An election takes a few seconds. If it takes longer, start a majority of the followers.",
+      "An election takes a few seconds. If it takes longer, start a majority of the followers. If most have lost their data, run “quorate recover” on the frontend with the newest data, or restore a backup.",
     ],
     [
       versions.size > 1,

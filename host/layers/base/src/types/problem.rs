@@ -2,6 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The cure for a cluster without a majority. A message has it before any advice to change the
+/// members, which needs a majority, or to delete data, which may be the last copy.
+pub const MAJORITY_CURE: &str = "If no majority of the followers runs, delete no data: start them \
+    or, if most have lost their data, run `quorate recover` on the frontend with the newest data, \
+    or restore a backup (docs/operate/repair.md)";
+
 /// One problem of a frontend.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FrontendProblem {
