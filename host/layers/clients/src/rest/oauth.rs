@@ -103,7 +103,7 @@ async fn issue(
 ) -> Result<Issued, Refusal> {
     let body = timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await;
     let body = body.map_err(|_| Refusal::Invalid("the body did not arrive in time"))?;
-    let body = body.map_err(|_| Refusal::Invalid("the body is incomplete or too long"))?;
+    let body = body.map_err(|_| Refusal::Invalid("the body is incomplete, or over 16 KiB"))?;
     let wrong = "the body must contain parameters as application/x-www-form-urlencoded, each once";
     let mut form = parameters(&body).ok_or(Refusal::Invalid(wrong))?;
     let client = client(request, &mut form)?;

@@ -13,6 +13,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use http_body_util::LengthLimitError;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{Body as Content, ColumnType, Failure, Reply, Value, errors};
 use serde::Deserialize;
@@ -108,7 +109,13 @@ pub(super) async fn receive(body: Body, bytes_max: usize) -> Result<Bytes, Failu
     let received = timeout(UPLOAD_TIMEOUT, to_bytes(body, bytes_max)).await;
     let received =
         received.map_err(|_| invalid("the request did not arrive in time".to_owned()))?;
-    received.map_err(|_| invalid(format!("the request is incomplete, or over {bytes_max} bytes")))
+    received.map_err(|error| {
+        if error.into_inner().is::<LengthLimitError>() {
+            let message = format!("the body of this request has at most {bytes_max} bytes");
+            return Failure::of(errors::TOO_LARGE, message);
+        }
+        invalid("the request is incomplete".to_owned())
+    })
 }
 
 pub(super) fn parsed<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
@@ -293,6 +300,13 @@ mod tests {
         let result = result(Reply::rows(vec![Column::new("id", ColumnType::Int)], rows), false);
         assert_eq!(result["columns"], json!([{ "name": "id", "numeric": true }]));
         assert_eq!(result["rows"], json!([["9223372036854775807"], [null], ["0xff00"]]));
+    }
+
+    #[tokio::test]
+    async fn a_body_beyond_its_limit_is_too_large_as_at_the_other_ports() {
+        assert_eq!(receive(Body::from("four"), 4).await.unwrap(), "four");
+        let refusal = receive(Body::from("four"), 3).await.unwrap_err();
+        assert!(errors::TOO_LARGE.is(&refusal) && refusal.message.contains("3 bytes"), "{refusal}");
     }
 
     #[tokio::test]
