@@ -4,11 +4,14 @@
 //! A passing state of the machine gets another code: a shortage, or an address, port, file or lock
 //! that is missing although the frontend has run with the settings that name it.
 
+mod watch;
+
 use std::{fs, io};
 
 use quorate::config::{Config, ConfigError};
 use quorate::server::{RequiredAction, StartError};
 use rustix::io::Errno;
+pub use watch::SettingsWatch;
 
 use crate::{Exit, exit};
 

@@ -13,7 +13,7 @@ pub const HOMES: [&str; 2] = ["QUORATE_HOME", "STARROCKS_HOME"];
 /// The names in a file that StarRocks' start scripts turn into variables.
 const FOLDERS: [&str; 2] = ["LOG_DIR", "PID_DIR"];
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub struct Source {
     /// Configuration file with lines of the form key = value
     #[arg(long, env = "QUORATE_CONF", value_name = "FILE")]

@@ -32,7 +32,7 @@ pub const MODULE_HELP: &str = if HAS_LAKE {
 /// The file of this program, even if a package has replaced it since the start.
 const OWN_PROGRAM: &str = "/proc/self/exe";
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub struct Arguments {
     #[command(flatten)]
     pub source: Source,
@@ -174,6 +174,7 @@ async fn serve(
         tracing::warn!("this program keeps more memory than it needs: {error}");
     }
     crate::signals::log_file_limit()?;
+    let settings_watch = restart::SettingsWatch::new(&arguments, &config);
     let stops = Stops::default();
     if config.stop_delay.0.is_zero() {
         stops.at_once.cancel();
@@ -226,6 +227,7 @@ async fn serve(
     };
     let failed = tokio::select! {
         () = report_to_starter => None,
+        () = settings_watch.run(frontend.local()) => None,
         () = stops.stop.cancelled() => None,
         reason = frontend.failed() => Some(reason),
     };
@@ -274,12 +276,26 @@ fn root_password(
 
 /// Returns the configuration of a start, and warnings about it. Checks each file that it names.
 pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
+    let gets_password = arguments.reset_root_password_from.is_some().then_some(true);
+    let (config, warnings) = check(arguments, gets_password)?;
+    // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
+    if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {
+        warnings.iter().for_each(|warning| table::print_error(&format!("warning: {warning}")));
+    }
+    Ok((config, warnings))
+}
+
+/// Makes the checks of a start. `has_password` tells whether `root` has or gets one, if the caller
+/// knows that better than the data directory. Blocks.
+pub fn check(
+    arguments: &Arguments,
+    has_password: Option<bool>,
+) -> Result<(Config, Vec<String>), Exit> {
     let (config, mut warnings) = settings(arguments)?;
     let joins = arguments.joins();
     warnings
         .extend(quorate::server::check_files(&config, joins).map_err(restart::after_config_error)?);
-    let gets_password = arguments.reset_root_password_from.is_some().then_some(true);
-    quorate::server::check_closed(&config, gets_password).map_err(restart::after_config_error)?;
+    quorate::server::check_closed(&config, has_password).map_err(restart::after_config_error)?;
     let of_worker = edition::check_worker(&config);
     warnings.extend(of_worker.map_err(|error| restart::after_worker_error(error, &config))?);
     if first_module::may_found(&config, joins) {
@@ -287,10 +303,6 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     }
     let limits = quorate::server::doctor::check_limits(&config);
     warnings.extend(limits.map_err(|reason| Exit::usage(anyhow!(reason)))?);
-    // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
-    if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {
-        warnings.iter().for_each(|warning| table::print_error(&format!("warning: {warning}")));
-    }
     Ok((config, warnings))
 }
 
