@@ -31,8 +31,8 @@ use crate::proto::cluster::{
 use crate::proto::release_0_6;
 use crate::state_machine::is_address;
 use crate::types::{
-    Address, ConnectionId, Frontend, FrontendKind, HostCommand, Lsn, MembershipChange, MoveSource,
-    NodeId, Ports, RaftType,
+    Address, ConnectionId, Frontend, FrontendKind, HostCommand, Lsn, MAJORITY_CURE,
+    MembershipChange, MoveSource, NodeId, Ports, RaftType,
 };
 
 /// Maximum time that a request for a digest waits until this frontend has applied the entry.
@@ -191,6 +191,11 @@ impl Answering {
         let address = Address { host: request.host, port: edit_log_port };
         let known = self.registered_at(&address);
         let founded = self.cluster().machine().view().cluster();
+        if known.is_none() && founded.is_some() && !self.cluster().hears_leader() {
+            return Err(Status::unavailable(format!(
+                "it does not know {address}, and has no leader that could add it. {MAJORITY_CURE}"
+            )));
+        }
         let (Some((node, frontend)), Some((cluster, generation))) = (known, founded) else {
             return unregistered();
         };

@@ -9,7 +9,7 @@ use crate::cluster::Health;
 use crate::cluster::health::problems::Rules;
 use crate::cluster::health::status::{Asked, Offset};
 use crate::state_machine::ALLOW_COLOCATED;
-use crate::types::{Frontend, NodeId};
+use crate::types::{Frontend, MAJORITY_CURE, NodeId};
 
 /// Statement that turns off the checks of machine and port.
 const WAIVE: &str = "ADMIN SET FRONTEND CONFIG (\"allow_colocated\" = \"true\")";
@@ -61,10 +61,12 @@ impl Health {
         frontend: &Frontend,
     ) -> Option<String> {
         if self.votes(node) {
-            return Some(format!(
-                "frontend {node} already votes: start it with its own data directory, or drop it \
-                 and add it again"
-            ));
+            let refusal =
+                format!("frontend {node} already votes: start it with its own data directory");
+            if !self.cluster().hears_leader() {
+                return Some(format!("{refusal}. The helper has no leader. {MAJORITY_CURE}"));
+            }
+            return Some(format!("{refusal}, or drop it and add it again"));
         }
         if !frontend.has_joined() || self.ask(node, frontend).await.is_err() {
             return None;

@@ -21,7 +21,9 @@ use crate::proto::cluster::{JoinRequest, Marker, Membership, join_response::Answ
 use crate::raft::{Dial, GrpcChannel};
 use crate::security::{ClusterSecrets, problem_of};
 use crate::storage::Identity;
-use crate::types::{Address, ClusterId, Frontend, FrontendKind, Generation, Level, NodeId};
+use crate::types::{
+    Address, ClusterId, Frontend, FrontendKind, Generation, Level, MAJORITY_CURE, NodeId,
+};
 
 /// Pause between two rounds of requests to the helpers.
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);
@@ -109,9 +111,10 @@ pub enum JoinError {
     /// This frontend would found a cluster, but is the member of one.
     #[error(
         "the data directory (meta_dir) is empty, but {caller} calls this frontend as its \
-         member, so it founds no new one. Check that meta_dir is right and mounted. If the data is \
-         lost, run ALTER SYSTEM DROP FOLLOWER \"{address}\" and ALTER SYSTEM ADD FOLLOWER \
-         \"{address}\" on another frontend, and start this one with --helper (QUORATE_HELPER)"
+         member, so it founds no new one. Check that meta_dir is right and mounted. \
+         {MAJORITY_CURE}. If only this frontend's data is lost, run ALTER SYSTEM DROP FOLLOWER \
+         \"{address}\" and ALTER SYSTEM ADD FOLLOWER \"{address}\" on another frontend, and start \
+         this one with --helper (QUORATE_HELPER)"
     )]
     Called {
         /// The cluster that calls, as far as it is known.
