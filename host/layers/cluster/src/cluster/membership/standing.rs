@@ -23,7 +23,7 @@ use crate::proto::cluster::MembershipStatus;
 use crate::raft::LostEntries;
 use crate::state_machine::MachineView;
 use crate::storage::{Identity, Note};
-use crate::types::{Backoff, ClusterId, FrontendKind, Generation, NodeId};
+use crate::types::{Backoff, ClusterId, FrontendKind, Generation, MAJORITY_CURE, NodeId};
 
 /// Metadata key in the refusal of a call that was meant for another frontend. The value is
 /// [`OTHER_CLUSTER`], or the cluster generation (see [`Generation`]) of the frontend that refused
@@ -79,7 +79,8 @@ pub enum Expulsion {
     /// The frontend has founded a cluster, but is the member of another one.
     #[error(
         "this frontend has founded a new cluster, but cluster {other} calls it as its member, so \
-         it has probably lost its data. To return it to that cluster, move the content of meta_dir \
+         it has probably lost its data. {MAJORITY_CURE}. \
+         To return it to a cluster with a majority, move the content of meta_dir \
          elsewhere (it has what clients wrote meanwhile), run ALTER SYSTEM DROP FOLLOWER \
          \"{address}\" and ALTER SYSTEM ADD FOLLOWER \"{address}\" on another frontend, and start \
          this one with --helper (QUORATE_HELPER). To keep the new cluster instead, drop this \
@@ -100,9 +101,10 @@ pub enum Expulsion {
     /// The log lacks entries that the frontend had acknowledged.
     #[error(
         "frontend {node} runs on an older copy of its data directory (meta_dir): {lost}. It must \
-         not vote with this data, or acknowledged writes could be lost. Run ALTER SYSTEM DROP \
-         FOLLOWER \"{address}\" and ALTER SYSTEM ADD FOLLOWER \"{address}\" on another frontend, \
-         empty the data directory, and start this frontend with --helper"
+         not vote with this data, or acknowledged writes could be lost. {MAJORITY_CURE}. With a \
+         majority, run ALTER SYSTEM DROP FOLLOWER \"{address}\" and ALTER SYSTEM ADD FOLLOWER \
+         \"{address}\" on another frontend, empty the data directory, and start this frontend \
+         with --helper"
     )]
     Lost {
         /// The id of this frontend.

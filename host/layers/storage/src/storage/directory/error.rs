@@ -7,6 +7,7 @@ use rustix::io::Errno;
 
 use super::FORMAT;
 use crate::storage::StorageErrorKind;
+use crate::types::MAJORITY_CURE;
 
 /// The reason why a data directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -53,8 +54,8 @@ pub enum DirectoryError {
     },
     /// A file of the directory differs from what was written, or a folder is empty.
     #[error(
-        "{path} is damaged: {reason}; bring back an intact copy, or drop the frontend from the \
-         cluster, empty its data directory and add it again"
+        "{path} is damaged: {reason}; bring back an intact copy if you can. {MAJORITY_CURE}. With \
+         a majority, drop the frontend from the cluster, empty its data directory and add it again"
     )]
     Damaged {
         /// Path of the file or folder.

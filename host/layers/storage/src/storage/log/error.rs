@@ -1,14 +1,26 @@
 //! Errors of the log.
 
-use std::io;
+use std::{fmt, io};
 
 use crate::storage::record::Damage;
 use crate::storage::{DiskError, StorageErrorKind};
-use crate::types::LogId;
+use crate::types::{LogId, MAJORITY_CURE};
 
 /// The remedy for a frontend whose log is damaged or incomplete. It ends the error message.
-const HEAL: &str = "this frontend must not vote with this log: bring back the missing files, or \
-    drop the frontend with ALTER SYSTEM DROP FOLLOWER, empty its data directory and add it again";
+const HEAL: LogCure = LogCure;
+
+struct LogCure;
+
+impl fmt::Display for LogCure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "this frontend must not vote with this log, so bring back the missing files if you \
+             can. {MAJORITY_CURE}. With a majority, drop the frontend with ALTER SYSTEM DROP \
+             FOLLOWER, empty its data directory and add it again"
+        )
+    }
+}
 
 /// An error of the log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

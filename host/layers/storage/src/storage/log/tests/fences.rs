@@ -21,7 +21,8 @@ fn lost_entries_are_noticed() {
     let error = Stepped::open(&device).err().unwrap();
     assert!(matches!(error, LogError::Behind { what: "last entry", .. }));
     let text = error.to_string();
-    for part in ["memory", &id(1, 3).to_string(), &id(1, 4).to_string(), "DROP FOLLOWER"] {
+    let (found, durable) = (id(1, 3).to_string(), id(1, 4).to_string());
+    for part in ["memory", &found, &durable, "restore a backup", "DROP FOLLOWER"] {
         assert!(text.contains(part), "{part} in: {text}");
     }
 }
