@@ -3,6 +3,7 @@
 use quorate_tests::{Cluster, Mariadb};
 
 mod hostile;
+mod services;
 
 /// Two databases with every kind of object.
 const SCHEMA: &str = include_str!("dump.sql");

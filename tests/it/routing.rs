@@ -110,7 +110,8 @@ fn browsing(root: &Mariadb) {
         let has = |name: &&str| shown.column("Database").contains(name);
         assert!(["kv", "lease", "shop"].iter().all(has), "{module}: {}", shown.text);
         assert_eq!(ask("SHOW DATABASES LIKE 'le%'").rows(), [["lease"]]);
-        assert_eq!(ask("DESC lease.leases").cell(("Field", "token"), "Type"), Some("bigint(20)"));
+        let columns = ask("DESC lease.leases");
+        assert_eq!(columns.cell(("Field", "token"), "Type"), Some("bigint(20) unsigned"));
         assert_eq!(ask("SHOW COLUMNS FROM pairs FROM kv LIKE 'k%'").column("Field"), ["key"]);
         assert_eq!(ask("USE shop; SELECT database()").rows(), [["shop"]]);
         root.error(&format!("SET module = {module}; SHOW TABLES FROM none"), "ERROR 1049");

@@ -66,7 +66,7 @@ fn no_command_of_a_service_runs_in_a_transaction_and_definitions_still_do() {
         ("SET SESSION TRANSACTION READ ONLY", reserve, "ERROR 1792"),
         ("SET module = ''; START TRANSACTION READ ONLY", "CREATE DATABASE d", "ERROR 1792"),
         ("START TRANSACTION READ ONLY", "CREATE ROLE r", "ERROR 1792"),
-        ("START TRANSACTION WITH CONSISTENT SNAPSHOT", COUNT, "ERROR 1179"),
+        ("LOCK TABLES seats.seats WRITE", COUNT, "ERROR 1179"),
         ("START TRANSACTION WITH CONSISTENT SNAPSHOT", "CALL taken('aida')", "ERROR 1179"),
         ("BEGIN", "SELECT seat FROM seats.seats FOR UPDATE", "ERROR 1235"),
     ] {

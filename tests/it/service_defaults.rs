@@ -77,6 +77,11 @@ fn a_user_without_a_grant_gets_only_the_rows_and_events_that_a_service_gives_to_
     assert_eq!(eve.ok("SELECT id FROM notes.notes").column("id"), ["2"]);
     assert!(root.run("SELECT * FROM notes.secrets").is_err());
     eve.error("SELECT id FROM depot.suppliers", "USE MODULE");
+    eve.error("DESC depot.suppliers", "USE MODULE");
+    let listed = "SELECT table_name FROM information_schema.tables \
+                  WHERE table_name IN ('notes', 'secrets', 'suppliers')";
+    assert_eq!(eve.ok(listed).rows(), [["notes"]]);
+    assert_eq!(eve.ok("SHOW TABLES FROM depot LIKE 'suppliers'").text, "");
 
     root.ok("GRANT USE MODULE ON MODULE depot TO eve; GRANT USE MODULE ON MODULE notes TO eve");
     assert_eq!(eve.ok("SELECT id FROM depot.suppliers").column("id"), ["1"]);

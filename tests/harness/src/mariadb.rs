@@ -112,13 +112,27 @@ impl Mariadb {
     /// If it fails or complains.
     #[track_caller]
     pub fn dump(&self, arguments: &[&str]) -> String {
-        let mut command = Command::new("mysqldump");
+        self.run_tool("mysqldump", &[&["--skip-comments"][..], arguments].concat())
+    }
+
+    /// Returns the output of `mariadb-show` with these arguments.
+    ///
+    /// # Panics
+    /// If it fails or complains.
+    #[track_caller]
+    pub fn show(&self, arguments: &[&str]) -> String {
+        self.run_tool("mariadb-show", arguments)
+    }
+
+    #[track_caller]
+    fn run_tool(&self, program: &str, arguments: &[&str]) -> String {
+        let mut command = Command::new(program);
         command.args(["--no-defaults", "-h", &self.host, "-P", &self.port.to_string()]);
-        command.args(["-u", &self.user, "--skip-comments"]).args(arguments);
+        command.args(["-u", &self.user]).args(arguments);
         if !self.password.is_empty() {
             command.arg(format!("--password={}", self.password));
         }
-        let output = command.output().expect("mysqldump is installed: `make setup` does it");
+        let output = command.output().expect("the tool is installed: `make setup` does it");
         let complaint = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && complaint.is_empty(), "{arguments:?}: {complaint}");
         String::from_utf8_lossy(&output.stdout).into_owned()

@@ -46,6 +46,7 @@ fn expressions_mean_what_they_mean_in_mysql() {
         ("CAST('1.005' AS DECIMAL(5,1))", "1.0"),
         ("CAST('2024-02-29 10:00:00' AS DATE)", "2024-02-29"),
         ("CONVERT('5', UNSIGNED)", "5"),
+        ("JSON_EXTRACT('{\"a-b\": [\"x\"]}', '$.\"a-b\"[0]')", "\"x\""),
         ("CONVERT('x' USING utf8mb4)", "x"),
         ("DATE '2024-01-31' + INTERVAL 1 MONTH", "2024-02-29"),
         ("(1, 2) IN ((1, 2), (3, 4))", "1"),
