@@ -40,6 +40,8 @@
 #   dagster    the same with Dagster. Prints their folder
 #   generators Schemathesis, and the generators of clients in Python and TypeScript. Prints their
 #              folder
+#   go-generator  OpenAPI Generator with Java, and Go with the library that its clients need. Prints
+#              their folder
 #   iceberg-go the program of tests/clients/go. Needs Go, or else micromamba. Prints its path
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
@@ -124,6 +126,7 @@ for part in "${parts[@]}"; do
     lake-tools) show '' install_beside_lake tools "Zamboni, dbt and Polars" ;;
     lake-clients) show '' install_beside_lake clients "Polars, Sail and dlt" ;;
     dagster) show '' install_beside_lake dagster "Dagster and its libraries" ;;
+    go-generator) show '' install_go_generator ;;
     iceberg-go) show /iceberg-go install_iceberg_go ;;
     seaweedfs) show /bin/weed install_seaweedfs ;;
     provider) show /provider.mjs install_provider ;;

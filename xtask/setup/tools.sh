@@ -131,6 +131,20 @@ fill_generators() {
     fill_with_npm "$source"/package{,-lock}.json
 }
 
+install_go_generator() {
+    local version=7.27.0 go
+    setup_java
+    find_go
+    install_once "go-generator-$version" "OpenAPI Generator $version" fill_go_generator
+    ln -sfn "$(command -v "$go")" "$folder/go"
+}
+
+fill_go_generator() {
+    maven_dependency copy "-Dartifact=org.openapitools:openapi-generator-cli:$version" \
+        "-DoutputDirectory=$folder" -Dmdep.stripVersion
+    GOMODCACHE=$folder/modules "$go" -C "$folder" mod download -modcacherw gopkg.in/validator.v2@v2.0.1
+}
+
 install_iceberg_go() {
     local source="$root/tests/clients/go" go
     find_go
