@@ -95,7 +95,7 @@ export const duckdbRows = async (script) => JSON.parse(await python("-c", PRINT_
  * Returns the first one of enough free ports. The port after them stays taken until this process
  * ends, so that a test file that runs at the same time chooses others.
  */
-function freePorts() {
+export function freePorts() {
   const [lowest, highest] = PORT_RANGE.split("-").map(Number);
   return eventually(async () => {
     const first = lowest + (PORTS + 1) * randomInt(Math.floor((highest - lowest) / (PORTS + 1)));

@@ -27,6 +27,7 @@ export function manualBlock(cluster, language, port) {
     // The frontends of `quorate dev` have no TLS.
     .replaceAll("proxy_pass https://", "proxy_pass http://")
     .replace("/ca.crt", "/lake.crt")
+    .replace("proxy_ssl_name lake.example.com", "proxy_ssl_name localhost")
     .replaceAll("/etc/nginx", cluster.folder);
   assert.doesNotMatch(found, /^ *(server|listen) (?!127\.0\.0\.1:|\{)/m, "all stays on loopback");
   return found;

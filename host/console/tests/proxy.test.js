@@ -98,6 +98,25 @@ test("a user of a service beside the catalog makes a call, and sees its row", as
   await tab.page.context().close();
 });
 
+test("a browser holds ten streams that no proxy may compress, and still calls", async () => {
+  const tab = await Tab.open(browser, `${site()}/quorate/`);
+  await tab.go("sql");
+  // A browser counts the connections of all its tabs together, so one tab stands for many.
+  const answers = await tab.page.evaluate(async () => {
+    const options = {
+      headers: { Authorization: `Basic ${btoa("etl:new")}`, "Content-Type": "application/json" },
+      signal: AbortSignal.timeout(60_000),
+    };
+    const follow = () => fetch("/modules/seats/events", { ...options, cache: "no-store" });
+    const streams = await Promise.all(Array.from({ length: 10 }, follow));
+    const body = JSON.stringify({ show: "none" });
+    const taken = await fetch("/modules/seats/taken", { ...options, method: "POST", body });
+    return [...streams.map((stream) => stream.headers.get("Cache-Control")), await taken.json()];
+  });
+  assert.deepEqual(answers, [...Array(10).fill("no-store, no-transform"), []]);
+  await tab.page.context().close();
+});
+
 test("the identity provider sends a person back to the console's path", async () => {
   const tab = await Tab.open(browser, `${site()}/quorate/`);
   await tab.go("sql");
