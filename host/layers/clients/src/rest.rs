@@ -178,8 +178,10 @@ async fn own_reply(
         return Ok(None);
     };
     let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
-    let of_json =
-        |json: String| (vec![header("content-type", "application/json")], vec![json.into()], None);
+    let of_json = |json: String| {
+        let headers = [("content-type", "application/json"), ("cache-control", "no-store")];
+        (headers.map(|(name, value)| header(name, value)).to_vec(), vec![json.into()], None)
+    };
     let of_events = |chunks: BoxStream<'static, Bytes>| {
         let headers = web::EVENT_STREAM_HEADERS.map(|(name, value)| header(name, value));
         (headers.to_vec(), Vec::new(), Some(Body::from_stream(chunks.map(Ok::<_, Infallible>))))
@@ -201,7 +203,6 @@ async fn own_reply(
             }
         }
     };
-    let headers = [headers, vec![header("cache-control", "no-store")]].concat();
     Ok(Some((HttpReply { status: 200, headers, body }, events)))
 }
 

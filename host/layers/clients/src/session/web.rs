@@ -34,10 +34,13 @@ use crate::config::{Config, Port};
 use crate::incoming::{Connection, ConnectionLimits};
 use crate::security::Tls;
 
-/// The headers of Server-Sent Events. Without the second one, nginx holds events back until its
-/// buffer is full.
-pub(crate) const EVENT_STREAM_HEADERS: [(&str, &str); 2] =
-    [("content-type", "text/event-stream"), ("x-accel-buffering", "no")];
+/// The headers of Server-Sent Events. A proxy holds events back until its buffer is full if it may
+/// compress them, and nginx also does without its own header.
+pub(crate) const EVENT_STREAM_HEADERS: [(&str, &str); 3] = [
+    ("content-type", "text/event-stream"),
+    ("cache-control", "no-store, no-transform"),
+    ("x-accel-buffering", "no"),
+];
 
 /// Accepts the connections of one port for axum, within the limits of the frontend.
 pub struct Listener {
