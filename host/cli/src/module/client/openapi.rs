@@ -16,7 +16,7 @@ use crate::module::TIMEOUT;
 
 /// Maximum size of a document in bytes.
 const DOCUMENT_BYTES_MAX: usize = 64 << 20;
-/// The paragraph that the host appends to the description of a wide integer.
+/// The paragraph that release 0.6.0 appends to the description of a wide integer.
 const DIGITS: &str = "Beyond 2^53, which JavaScript would round, a string has the digits.";
 
 pub(super) async fn fetch(endpoints: &Endpoints, name: &str) -> Result<Service, Exit> {
@@ -138,14 +138,23 @@ impl Reader<'_> {
     fn shape(&self, schema: &Value) -> Option<Shape> {
         if let Some(target) = schema["$ref"].as_str() {
             let name = target.strip_prefix("#/components/schemas/")?;
+            if ["QuorateInt64", "QuorateUint64"].contains(&name) {
+                return integer(&self.schemas[name]["anyOf"][0]);
+            }
             let is_known = is_own_type(name) && self.schemas.get(name).is_some();
             return is_known.then(|| Shape::Named(name.to_owned()));
         }
         if let Some(choices) = schema.get("anyOf") {
             return Some(Shape::Optional(self.shape(&choices[0])?.into()));
         }
-        if let Some(max) = schema["maximum"].as_u64() {
-            return Some(Shape::Integer { min: schema["minimum"].as_i64()?, max });
+        if let Some(shape) = integer(schema) {
+            return Some(shape);
+        }
+        if schema.get("const").is_some_and(Value::is_null) {
+            return Some(match schema.get("default") {
+                Some(_) => Shape::Optional(Shape::Nothing.into()),
+                None => Shape::Nothing,
+            });
         }
         Some(match schema["type"].as_str()? {
             "null" => Shape::Nothing,
@@ -156,6 +165,10 @@ impl Reader<'_> {
             _ => return None,
         })
     }
+}
+
+fn integer(schema: &Value) -> Option<Shape> {
+    Some(Shape::Integer { min: schema["minimum"].as_i64()?, max: schema["maximum"].as_u64()? })
 }
 
 fn is_own_type(name: &str) -> bool {

@@ -1,5 +1,11 @@
 //! Describes the interface of a module in OpenAPI 3.1, from which generators make clients.
+//!
+//! Generators support less than the specification. So some schemas have the one of several equal
+//! forms from which OpenAPI Generator makes a working client in Go.
 
+use std::collections::BTreeSet;
+
+use quorate_wire::Api;
 use quorate_wire::api::{Call, EXACT_MAX, Field, NamedType, Shape, TypeKind};
 use serde_json::{Map, Value, json};
 
@@ -10,6 +16,8 @@ use crate::session::{
 
 /// The end of the name of a type as a request has it: without unknown members.
 const CLOSED: &str = ".InRequest";
+/// The beginning of a reference to a type.
+const SCHEMAS: &str = "#/components/schemas/";
 
 pub(super) fn document(
     Application { name, version, api, .. }: &Application,
@@ -40,6 +48,9 @@ pub(super) fn document(
     for named in &api.types {
         let is_closed = !received.contains(named.name.as_str());
         schemas[&named.name] = described(definition(named, is_closed), &named.doc);
+        if let Some(constants) = own_constants(api, named) {
+            schemas[&named.name]["x-enum-varnames"] = constants.into();
+        }
     }
     for call in &api.calls {
         let sent = types_in(api, call.arguments.iter().map(|argument| &argument.shape));
@@ -47,17 +58,22 @@ pub(super) fn document(
             let body = &mut paths[format!("/{}", call.name)]["post"]["requestBody"];
             let body = &mut body["content"]["application/json"]["schema"];
             // Validators obey a condition, and generators still make one class for each type.
-            body["then"] = with_closed_types(body.clone());
+            body["then"] = with_closed_types(api, body.clone());
             body["if"] = true.into();
-            for named in sent.iter().filter_map(|name| api.named(name)) {
+            for named in sent.iter().filter_map(|name| api.named(name)).filter(has_members) {
                 let name = format!("{}{CLOSED}", named.name);
                 let closed = NamedType { name, ..named.clone() };
-                schemas[&closed.name] = with_closed_types(definition(&closed, true));
+                schemas[&closed.name] = with_closed_types(api, definition(&closed, true));
             }
         }
     }
     if api.layout.is_some() {
-        [&mut paths, &mut schemas].into_iter().for_each(allow_digits);
+        let mut wide_types = Map::new();
+        allow_digits(&mut paths, &mut wide_types);
+        allow_digits(&mut schemas, &mut wide_types);
+        for (name, schema) in wide_types {
+            schemas[name] = schema;
+        }
     }
     let public = config.public_url(Port::Rest).map(String::from).unwrap_or_default();
     json!({
@@ -188,7 +204,7 @@ fn content(schema: Value) -> Value {
 }
 
 fn reference(name: &str) -> Value {
-    json!({ "$ref": format!("#/components/schemas/{name}") })
+    json!({ "$ref": format!("{SCHEMAS}{name}") })
 }
 
 fn described(mut item: Value, doc: &str) -> Value {
@@ -198,10 +214,35 @@ fn described(mut item: Value, doc: &str) -> Value {
     item
 }
 
-fn with_closed_types(mut schema: Value) -> Value {
+/// Returns false for a choice among texts, which is closed already.
+fn has_members(named: &&NamedType) -> bool {
+    !matches!(named.kind, TypeKind::Choice(_))
+}
+
+/// Returns names for the constants of a choice, if an earlier choice has one of its texts. Go has
+/// the constants of all types in one package, under their texts in capitals.
+fn own_constants(api: &Api, named: &NamedType) -> Option<Vec<String>> {
+    let TypeKind::Choice(texts) = &named.kind else { return None };
+    let constant = |text: &String| text.replace(['_', '-'], "").to_ascii_uppercase();
+    let own = BTreeSet::from_iter(texts.iter().map(constant));
+    let is_shared = api.types.iter().any(|other| match &other.kind {
+        TypeKind::Choice(others) if other.name < named.name => {
+            others.iter().any(|text| own.contains(&constant(text)))
+        }
+        _ => false,
+    });
+    if !is_shared {
+        return None;
+    }
+    Some(texts.iter().map(|text| format!("{}_{text}", named.name).replace('-', "_")).collect())
+}
+
+fn with_closed_types(api: &Api, mut schema: Value) -> Value {
     let mut waiting = vec![&mut schema];
     while let Some(part) = waiting.pop() {
-        if let Some(Value::String(target)) = part.get_mut("$ref") {
+        if let Some(Value::String(target)) = part.get_mut("$ref")
+            && target.strip_prefix(SCHEMAS).and_then(|it| api.named(it)).iter().any(has_members)
+        {
             target.push_str(CLOSED);
         }
         match part {
@@ -213,22 +254,25 @@ fn with_closed_types(mut schema: Value) -> Value {
     schema
 }
 
-/// Gives each wide integer its second form: the digits in a string.
-fn allow_digits(schema: &mut Value) {
+/// Replaces each wide integer by a type that has its second form too: the digits in a string.
+fn allow_digits(part: &mut Value, wide_types: &mut Map<String, Value>) {
     const DIGITS: &str = "Beyond 2^53, which JavaScript would round, a string has the digits.";
-    if let Some(max) = schema["maximum"].as_u64().filter(|max| *max > EXACT_MAX) {
-        let own = schema["description"].as_str();
-        schema["description"] =
-            own.map_or(DIGITS.to_owned(), |it| format!("{it}\n\n{DIGITS}")).into();
-        let min = schema["minimum"].as_i64().filter(|min| *min < 0);
-        let negative = min.map(|min| format!("|-({})", digits_up_to(min.unsigned_abs())));
-        let pattern = format!("^(0|{}{})$", digits_up_to(max), negative.unwrap_or_default());
-        schema["pattern"] = pattern.into();
-        schema["type"] = json!(["integer", "string"]);
+    if let (Some(min), Some(max)) = (part["minimum"].as_i64(), part["maximum"].as_u64())
+        && max > EXACT_MAX
+    {
+        let (name, negative) = match min {
+            ..0 => ("QuorateInt64", format!("|-({})", digits_up_to(min.unsigned_abs()))),
+            _ => ("QuorateUint64", String::new()),
+        };
+        let pattern = format!("^(0|{}{negative})$", digits_up_to(max));
+        let text = json!({ "type": "string", "pattern": pattern });
+        let forms = [schema(&Shape::Integer { min, max }), text];
+        wide_types.insert(name.to_owned(), json!({ "description": DIGITS, "anyOf": forms }));
+        *part = described(reference(name), part["description"].as_str().unwrap_or_default());
     }
-    match schema {
-        Value::Object(members) => members.values_mut().for_each(allow_digits),
-        Value::Array(items) => items.iter_mut().for_each(allow_digits),
+    match part {
+        Value::Object(members) => members.values_mut().for_each(|it| allow_digits(it, wide_types)),
+        Value::Array(items) => items.iter_mut().for_each(|it| allow_digits(it, wide_types)),
         _ => {}
     }
 }
@@ -252,7 +296,9 @@ fn definition(NamedType { name, kind, .. }: &NamedType, is_closed: bool) -> Valu
     let variant = |(variant, fields): &(String, Vec<Field>)| {
         let mut schema = object(fields, is_closed);
         schema["title"] = format!("{name}{variant}").into();
-        schema["properties"]["type"] = json!({ "type": "string", "const": variant });
+        // Go ignores `const`, and tells the variants apart only by the pattern.
+        schema["properties"]["type"] =
+            json!({ "type": "string", "const": variant, "pattern": format!("^{variant}$") });
         if let Value::Array(required) = &mut schema["required"] {
             required.push("type".into());
         }
@@ -279,20 +325,43 @@ fn object(fields: &[Field], is_closed: bool) -> Value {
 
 fn schema(shape: &Shape) -> Value {
     match shape {
-        Shape::Nothing => json!({ "type": "null" }),
+        // The type `null` alone has no name in Go.
+        Shape::Nothing => json!({ "const": null }),
+        Shape::Optional(inner) if **inner == Shape::Nothing => {
+            json!({ "const": null, "default": null })
+        }
         Shape::Bool => json!({ "type": "boolean" }),
         Shape::Integer { min, max } => {
-            let format = match (i32::try_from(*max), i64::try_from(*max)) {
-                (Ok(_), _) => "int32",
-                (_, Ok(_)) => "int64",
-                _ => "uint64",
-            };
+            // Generators take a format that they do not know, such as `uint64`, for 32 bits.
+            let format = if i32::try_from(*max).is_ok() { "int32" } else { "int64" };
             json!({ "type": "integer", "format": format, "minimum": min, "maximum": max })
         }
         Shape::Text => json!({ "type": "string" }),
         Shape::Named(name) => reference(name),
-        Shape::Optional(inner) => json!({ "anyOf": [schema(inner), schema(&Shape::Nothing)] }),
+        Shape::Optional(inner) => json!({ "anyOf": [schema(inner), { "type": "null" }] }),
         Shape::List(inner) => json!({ "type": "array", "items": schema(inner) }),
         Shape::Map(inner) => json!({ "type": "object", "additionalProperties": schema(inner) }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_two_choices_that_share_a_text_only_one_names_its_constants_after_its_type() {
+        let choice = |name: &str, texts: [&str; 2]| NamedType {
+            name: name.to_owned(),
+            doc: String::new(),
+            kind: TypeKind::Choice(texts.map(str::to_owned).into()),
+        };
+        let mut api = Api::default();
+        api.types = vec![
+            choice("Order", ["on-hold", "paid"]),
+            choice("Door", ["OnHold", "Shut"]),
+            choice("Size", ["Big", "Small"]),
+        ];
+        let constants = Vec::from_iter(api.types.iter().map(|named| own_constants(&api, named)));
+        assert_eq!(json!(constants), json!([["Order_on_hold", "Order_paid"], null, null]));
     }
 }
