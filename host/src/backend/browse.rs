@@ -1,20 +1,23 @@
-//! Answers `USE`, `SHOW DATABASES`, `SHOW TABLES`, `DESC` and `SHOW COLUMNS` for modules that do
-//! not have these statements.
+//! Answers `USE`, `DESC` and MySQL's `SHOW` of databases and tables, for modules that do not have
+//! these statements.
 //!
 //! The chosen module comes first, then the default module. Each is asked, and its description
 //! answers if it does not know the statement. The descriptions of the other modules come last. So a
 //! database of the catalog is never hidden by a module's database with the same name.
 
+mod information_schema;
 mod question;
+mod tables;
 
-use quorate_wire::{Body, Description, ErrorCode, Failure, Reply, Value, errors};
+use quorate_wire::{Body, ErrorCode, Failure, Reply, Value, errors};
 
+pub use self::information_schema::WithInformationSchema;
 pub use self::question::Question;
+use self::tables::{ModuleTable, tables_of};
 use super::Services;
 use super::permission::check_module;
 use crate::query::string;
 use crate::session::{Answer, Consistency, Request, StatementContext};
-use crate::state_machine::{Active, MachineView};
 
 /// The errors of a module that does not know a statement.
 const UNKNOWN_STATEMENT: [ErrorCode; 3] = [errors::SYNTAX, errors::UNSUPPORTED, errors::MALFORMED];
@@ -35,7 +38,7 @@ impl Services {
         question: Question,
     ) -> Result<Answer, Failure> {
         // Names are no data, and a client must be able to choose a database without a leader.
-        if context.consistency == Consistency::Auto {
+        if context.consistency == Consistency::Auto && question.asks_for_names() {
             context.consistency = Consistency::Session;
         }
 
@@ -53,8 +56,11 @@ impl Services {
             let view = self.cluster.machine().view();
             let failure = match result {
                 Ok(mut answer) => {
-                    let others = view.active_modules().filter(|it| it.is_beside);
-                    add_databases(&mut answer.reply, &question, usable(&view, &context, others))?;
+                    if question.lists_databases() {
+                        let others = view.active_modules().filter(|it| it.is_beside);
+                        let tables = tables_of(&view, &context.caller, others);
+                        add_databases(&mut answer.reply, &question, &tables)?;
+                    }
                     return Ok(answer);
                 }
                 Err(failure) => failure,
@@ -63,7 +69,7 @@ impl Services {
             asked.push(active.digest);
             if is_any(&UNKNOWN_STATEMENT, &failure) {
                 silent.push(active.digest);
-                if let Some(reply) = question.answer(active.module.description()) {
+                if let Some(reply) = question.answer(&tables_of(&view, &context.caller, [active])) {
                     return Ok(Answer::new(reply?, view.lsn().0));
                 }
             } else if !is_any(&UNKNOWN_NAME, &failure) {
@@ -73,51 +79,55 @@ impl Services {
                     return Err(failure);
                 }
             }
-            if !errors::SYNTAX.is(&failure) {
+            // The catalog also refuses some definitions and lists with this code, and says why.
+            let has_reason = !active.has_application_data() && !question.asks_for_names();
+            if has_reason || !errors::SYNTAX.is(&failure) {
                 refusal = refusal.or(Some(failure));
             }
         }
         let view = self.cluster.machine().view();
-        let mut described = view
+        let caller = &context.caller;
+        let described: Vec<_> = view
             .active_modules()
-            .filter(|it| silent.contains(&it.digest) || !asked.contains(&it.digest));
+            .filter(|it| silent.contains(&it.digest) || !asked.contains(&it.digest))
+            .collect();
+        let tables = tables_of(&view, caller, described.iter().copied());
         if question.lists_databases() {
-            let modules: Vec<_> = usable(&view, &context, described).collect();
-            if modules.is_empty() || refusal.is_some() && question.has_catalog() {
+            let has_usable = described.iter().any(|it| check_module(&view, caller, it).is_ok());
+            if !has_usable || refusal.is_some() && question.has_catalog() {
                 return Err(refusal.unwrap_or_else(|| question.unknown()));
             }
-            return Ok(Answer::new(question.databases(modules)?, view.lsn().0));
+            return Ok(Answer::new(question.databases(&tables)?, view.lsn().0));
         }
-        let found = described.find_map(|it| Some((it, question.answer(it.module.description())?)));
-        let (active, reply) = found.ok_or_else(|| refusal.unwrap_or_else(|| question.unknown()))?;
-        check_module(&view, &context.caller, active)?;
-        Ok(Answer::new(reply?, view.lsn().0))
-    }
-}
+        for active in described {
+            if let Some(reply) = question.answer(&tables_of(&view, caller, [active])) {
+                check_module(&view, caller, active)?;
+                return Ok(Answer::new(reply?, view.lsn().0));
+            }
+        }
 
-/// Returns the descriptions of those modules that the caller may use.
-fn usable<'v>(
-    view: &'v MachineView,
-    context: &'v StatementContext,
-    modules: impl Iterator<Item = &'v Active>,
-) -> impl Iterator<Item = &'v Description> {
-    let modules = modules.filter(move |it| check_module(view, &context.caller, it).is_ok());
-    modules.map(|it| it.module.description())
+        // The default module misses the whole database, but tools expect the code for the table.
+        if refusal.as_ref().is_some_and(|failure| errors::UNKNOWN_DATABASE.is(failure))
+            && tables.iter().any(|table| table.refusal.is_none() && question.is_in_database(table))
+        {
+            refusal = None;
+        }
+        Err(refusal.unwrap_or_else(|| question.unknown()))
+    }
 }
 
 /// Adds the databases of other modules to a module's answer to `SHOW DATABASES`. A sorted answer
 /// stays sorted.
-fn add_databases<'d>(
+fn add_databases(
     reply: &mut Reply,
     question: &Question,
-    modules: impl Iterator<Item = &'d Description>,
+    tables: &[ModuleTable],
 ) -> Result<(), Failure> {
     let Body::Rows(own) = &mut reply.body else { return Ok(()) };
-    let mut modules = modules.peekable();
-    if !question.lists_databases() || own.columns.len() != 1 || modules.peek().is_none() {
+    if own.columns.len() != 1 || tables.is_empty() {
         return Ok(());
     }
-    let Body::Rows(mut added) = question.databases(modules)?.body else { return Ok(()) };
+    let Body::Rows(mut added) = question.databases(tables)?.body else { return Ok(()) };
     let name = |row: &Vec<Value>| row.first().map(string).unwrap_or_default().to_ascii_lowercase();
     let names: Vec<_> = own.rows.iter().map(name).collect();
     added.rows.retain(|row| !names.contains(&name(row)));

@@ -19,7 +19,7 @@
 //! values that it supports. An invalid command gets an error packet and the connection stays open,
 //! unless a packet is too large or out of order. `client` is no part of the server.
 //!
-//! Commands: QUIT, INIT_DB, QUERY, FIELD_LIST (always empty), STATISTICS, PROCESS_KILL, PING,
+//! Commands: QUIT, INIT_DB, QUERY, FIELD_LIST, STATISTICS, PROCESS_KILL, PING,
 //! CHANGE_USER, STMT_PREPARE, STMT_EXECUTE, STMT_SEND_LONG_DATA, STMT_CLOSE, STMT_RESET,
 //! SET_OPTION, RESET_CONNECTION. Any other command gets error 1047. Not supported: compression,
 //! `LOCAL INFILE`, query attributes, and cursors (a request for a cursor gets all rows at once,

@@ -16,7 +16,7 @@
 //!
 //! Each statement is a transaction of its own, and is durable when it is answered. `BEGIN`,
 //! `COMMIT` and `autocommit` are accepted because clients send them, and `transaction` refuses the
-//! statements that would rely on them.
+//! statements that would rely on them. Only queries can share a `snapshot`.
 //!
 //! [`Sessions`] is the registry of one frontend's sessions, with `SHOW PROCESSLIST` and `KILL`. The
 //! id of a session tells its frontend, so `KILL` also ends sessions of other frontends. The servers
@@ -58,6 +58,7 @@ mod sessions;
 mod set;
 mod show;
 pub(crate) mod signpost;
+mod snapshot;
 mod steps;
 mod tally;
 #[cfg(test)]
@@ -102,6 +103,7 @@ pub use services::{
 use sessions::Entry;
 pub use sessions::{CurrentQuery, RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
+pub use snapshot::{SnapshotState, TransactionSnapshot};
 pub use steps::{FollowUp, Steps};
 pub use tally::Counted;
 use tokio_util::sync::CancellationToken;
@@ -438,6 +440,7 @@ impl Session {
             database: self.database.clone(),
             consistency: self.consistency(),
             demands: TransactionDemands::default(),
+            snapshot: None,
             token: self.last_lsn,
             foreign_position: None,
             deadline: running.deadline,

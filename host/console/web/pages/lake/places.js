@@ -40,7 +40,9 @@ function createDatabase(catalog) {
 async function overview(signal) {
   const describe = async (/** @type {Record<string, string>} */ { Catalog, Type, Comment }) => {
     const from = name(Catalog, "information_schema", "tables");
-    const some = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${OF_USERS} LIMIT 1`, signal);
+    // The tables of a service beside the catalog are no sign that the lake is in use.
+    const where = `${OF_USERS} AND ENGINE <> 'MODULE'`;
+    const some = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${where} LIMIT 1`, signal);
     const inner = await databases(Catalog, signal);
     return {
       name: Catalog,

@@ -10,7 +10,8 @@ pub(super) enum Command<'a> {
     Quit,
     InitDb(&'a str),
     Query(&'a str),
-    FieldList,
+    /// The name of a table, and a pattern for its columns. An empty pattern means all.
+    FieldList(&'a str, &'a str),
     Statistics,
     ProcessKill(u64),
     Ping,
@@ -62,7 +63,8 @@ impl<'a> Command<'a> {
         } else if is(Code::COM_INIT_DB) {
             Self::InitDb(text(body)?)
         } else if is(Code::COM_FIELD_LIST) {
-            Self::FieldList
+            let (table, pattern) = text(body)?.split_once('\0').ok_or_else(malformed)?;
+            Self::FieldList(table, pattern)
         } else if is(Code::COM_STATISTICS) {
             Self::Statistics
         } else if is(Code::COM_PROCESS_KILL) {

@@ -3,10 +3,11 @@
 use std::collections::btree_map::Entry;
 
 use mysql_common::constants::{CapabilityFlags, StatusFlags};
-use quorate_sql::split;
+use quorate_sql::{like_match, split};
 use quorate_wire::{Body, Codec, Column, ColumnType, Failure, Reply, Rows, Value, errors};
 
 use crate::mysql::channel::Broken;
+use crate::mysql::column::{put_definition, put_text};
 use crate::mysql::command::Command;
 use crate::mysql::connection::{Connection, End};
 use crate::mysql::handshake;
@@ -45,7 +46,7 @@ impl Connection {
                 let result = self.channel.while_open(self.session.use_database(name)).await?;
                 self.answer(result, Encoding::Text, StatusFlags::empty(), None).await?;
             }
-            Command::FieldList => self.put_end(),
+            Command::FieldList(table, pattern) => self.list_fields(table, pattern).await?,
             Command::Statistics => {
                 let line = self.session.sessions().statistics();
                 self.channel.put(|out| out.extend_from_slice(line.as_bytes()));
@@ -97,6 +98,28 @@ impl Connection {
                 break;
             }
         }
+        Ok(())
+    }
+
+    /// Lists the columns of a table, with which the `mariadb` client completes names.
+    async fn list_fields(&mut self, table: &str, pattern: &str) -> Result<(), Broken> {
+        let columns = match self.channel.while_open(self.session.table_columns(table)).await? {
+            Ok(columns) => columns,
+            Err(failure) => {
+                self.put_error(&failure);
+                return Ok(());
+            }
+        };
+        let is_wanted = |it: &&Column| pattern.is_empty() || like_match(pattern, &it.name, true);
+        for column in columns.iter().filter(is_wanted) {
+            // Each definition is followed by the default of its column.
+            self.channel.put(|out| {
+                put_definition(out, column);
+                put_text(out, &Value::Null);
+            });
+            self.channel.flush_if_full().await?;
+        }
+        self.put_end();
         Ok(())
     }
 

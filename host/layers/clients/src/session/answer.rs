@@ -23,12 +23,13 @@ impl Session {
                 if had_autocommit && !self.autocommit() {
                     self.check_lasting()?;
                 }
+                self.drop_needless_snapshot();
                 Ok(reply)
             }
             SessionStatement::SetTransaction { scope, modes } => {
                 self.set_transaction(scope, &modes, running).await
             }
-            SessionStatement::Begin(modes) => self.begin_transaction(&modes),
+            SessionStatement::Begin(modes) => self.begin_transaction(&modes, running).await,
             SessionStatement::Commit(completion) => {
                 self.end_transaction(completion);
                 Ok(Reply::done())
@@ -60,7 +61,7 @@ impl Session {
             SessionStatement::ShowCollation(filter) => show::collations(filter.as_ref()),
             SessionStatement::ShowCharacterSet(filter) => show::charsets(filter.as_ref()),
             SessionStatement::ShowPlugins => Ok(show::plugins()),
-            SessionStatement::LockTables => self.lock_tables(sql),
+            SessionStatement::LockTables => self.lock_tables(sql, running).await,
             SessionStatement::ShowPrivileges => Ok(show::privileges()),
             SessionStatement::Kill { target, id } => self.kill(id, target, running).await,
         }

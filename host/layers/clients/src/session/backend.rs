@@ -10,7 +10,7 @@ use quorate_wire::{Column, Failure, HttpAnswer, Reply};
 use tokio::time::Instant;
 
 use crate::query;
-use crate::session::{FollowUp, Request, TransactionDemands};
+use crate::session::{FollowUp, Request, TransactionDemands, TransactionSnapshot};
 use crate::types::{Caller, Cancel, Generation, LogPosition};
 
 /// The freshness that a statement requires of the state it reads.
@@ -53,6 +53,8 @@ pub struct StatementContext {
     pub consistency: Consistency,
     /// The things that the client's transaction relies on. Only a statement has any.
     pub demands: TransactionDemands,
+    /// The snapshot of the transaction, if the client relies on one and can have it.
+    pub snapshot: Option<TransactionSnapshot>,
     /// The greatest LSN that the client has seen. The state that the statement reads must include
     /// it, except with [`Consistency::Any`].
     pub token: u64,
@@ -77,6 +79,7 @@ impl StatementContext {
             database: None,
             consistency: Consistency::Session,
             demands: TransactionDemands::default(),
+            snapshot: None,
             token: 0,
             foreign_position: None,
             deadline,
@@ -113,6 +116,8 @@ pub enum Statement {
     Account(AccountStatement),
     /// Waits until the state is as recent as the context requires. The answer is empty.
     Wait,
+    /// Puts the newest state into the snapshot of the context. The answer is empty.
+    TakeSnapshot,
     /// Checks that the caller can use the module of the context. The answer is empty.
     CheckChoice,
     /// Ends a connection of another frontend, or only the statement that it runs. Callers without

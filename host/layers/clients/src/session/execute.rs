@@ -71,6 +71,7 @@ fn effect(statement: &Statement) -> Effect {
             AccountStatement::Show { .. } | AccountStatement::ShowProperties { .. },
         )
         | Statement::CheckChoice
+        | Statement::TakeSnapshot
         | Statement::Wait => Effect::None,
         Statement::Module(_)
         | Statement::Cluster(_)
@@ -381,7 +382,8 @@ impl Session {
         }
 
         let running = self.begin(sql, is_query);
-        let context = StatementContext { demands, ..self.context(&running) };
+        let snapshot = self.snapshot_for(demands);
+        let context = StatementContext { demands, snapshot, ..self.context(&running) };
         let mut steps = Steps::default();
         let answer = steps.run(&self.sessions, context, statement);
         let answer = running.wait(effect, answer).await;

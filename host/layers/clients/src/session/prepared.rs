@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate_sql::{bind, is_query, placeholders, quote_string};
+use quorate_sql::{bind, is_query, placeholders, quote_ident, quote_string};
 use quorate_wire::{Column, Failure, Reply, Value, errors};
 
 use crate::query::{Held, Memory, size, string};
@@ -85,6 +85,15 @@ impl Session {
         self.record(&result.as_ref().map(|_| Reply::done()).map_err(Clone::clone));
         let (parameters, columns) = result?;
         Ok(Description { id: self.prepared.insert(sql)?, parameters, columns })
+    }
+
+    /// Returns the columns of a table in the current database.
+    ///
+    /// # Errors
+    /// The backend's error for a query on that table.
+    pub async fn table_columns(&mut self, table: &str) -> Result<Vec<Column>, Failure> {
+        let described = self.describe(&format!("SELECT * FROM {}", quote_ident(table))).await;
+        described.map(|(_, columns)| columns).map_err(shortened)
     }
 
     async fn describe(&mut self, sql: &str) -> Result<(u16, Vec<Column>), Failure> {

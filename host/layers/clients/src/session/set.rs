@@ -218,7 +218,9 @@ impl Session {
         let backend = self.sessions.backend();
         let scope = self.scope(&draft.values, &draft.user_values);
         let query = Statement::Select(scope, format!("SELECT {expression}"));
-        let answer = backend.execute(self.context(running), query);
+        let (demands, snapshot) = (self.demands(), self.transaction.snapshot.clone());
+        let context = StatementContext { demands, snapshot, ..self.context(running) };
+        let answer = backend.execute(context, query);
         let answer = running.wait(Effect::None, answer).await?;
         match answer.reply.body {
             Body::Rows(rows) if rows.columns.len() == 1 => {

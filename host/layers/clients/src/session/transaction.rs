@@ -2,7 +2,7 @@
 //!
 //! Each statement takes effect at once. The statements of the host and of the module that ships are
 //! DDL, which commits by itself in MySQL and StarRocks too. So only an application's data is
-//! refused to a transaction.
+//! refused to a transaction, unless a query can read it from the transaction's snapshot.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use quorate_sql::{Completion, TokenKind, TransactionMode, tokens};
 use quorate_wire::{Failure, Reply, Value, errors};
 
 use crate::contract::is_shipped;
-use crate::session::{ActiveModule, Session};
+use crate::session::running::{Effect, Running};
+use crate::session::{ActiveModule, Session, Statement, StatementContext, TransactionSnapshot};
 
 /// Maximum number of savepoints that a session remembers. A further one counts as older than the
 /// last write.
@@ -50,15 +51,15 @@ impl TransactionDemands {
         Ok(())
     }
 
-    /// Checks that a statement may read an application's data.
+    /// Checks that a statement may read an application's data from the newest state.
     ///
     /// # Errors
     /// 1179 if the client has asked for a snapshot or for locks.
     pub fn check_read(self) -> Result<(), Failure> {
         if self.needs_snapshot {
-            let message = "each statement reads the newest state of a module, so no snapshot or \
-                           lock can cover several. Read all in one SELECT, without LOCK TABLES, \
-                           and with autocommit or the isolation level READ COMMITTED";
+            let message = "only the SELECTs of a MySQL connection can share a snapshot of a \
+                           module, and nothing can lock one for writing. Leave out LOCK TABLES, \
+                           and use autocommit or the isolation level READ COMMITTED";
             return Err(Failure::of(errors::IN_TRANSACTION, message));
         }
         Ok(())
@@ -76,7 +77,11 @@ pub(super) struct Transaction {
     clean_savepoints: BTreeSet<String>,
     /// True from `LOCK TABLES` to `UNLOCK TABLES` or `BEGIN`.
     has_locks: bool,
+    /// True if the client believes that it keeps other writers out, which no snapshot does.
+    has_write_locks: bool,
     modes: Modes,
+    /// The snapshot, from the first statement that relies on one.
+    pub snapshot: Option<TransactionSnapshot>,
 }
 
 /// The modes that replace those of the session for one transaction.
@@ -151,6 +156,33 @@ impl Session {
         }
     }
 
+    /// Returns the snapshot for a statement that demands one, if the session can keep one.
+    pub(super) fn snapshot_for(
+        &mut self,
+        demands: TransactionDemands,
+    ) -> Option<TransactionSnapshot> {
+        if !demands.needs_snapshot || self.has_one_statement || self.transaction.has_write_locks {
+            return None;
+        }
+        Some(self.transaction.snapshot.get_or_insert_default().clone())
+    }
+
+    /// Drops the snapshot if `SET` has ended its transaction, as by turning autocommit on.
+    pub(super) fn drop_needless_snapshot(&mut self) {
+        if !self.demands().needs_snapshot {
+            self.transaction.snapshot = None;
+        }
+    }
+
+    /// Takes the snapshot now. Otherwise the first query would.
+    async fn take_snapshot(&mut self, running: &Running) -> Result<(), Failure> {
+        let snapshot = self.snapshot_for(self.demands());
+        let context = StatementContext { snapshot, ..self.context(running) };
+        let backend = self.sessions.backend();
+        let taken = backend.execute(context, Statement::TakeSnapshot);
+        running.wait(Effect::None, taken).await.map(drop)
+    }
+
     /// Notes a statement that the backend has executed.
     pub(super) fn note_statement(&mut self, has_written: bool) {
         if has_written {
@@ -181,35 +213,60 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn begin_transaction(
+    pub(super) async fn begin_transaction(
         &mut self,
         modes: &[TransactionMode],
+        running: &Running,
     ) -> Result<Reply, Failure> {
         self.check_lasting()?;
         // `SET TRANSACTION` has chosen these, unless they belong to a transaction that ends here.
         let chosen = if self.transaction.open { Modes::default() } else { self.transaction.modes };
         self.transaction = Transaction { open: true, modes: chosen, ..Transaction::default() };
         self.transaction.set_modes(modes);
+        if modes.contains(&TransactionMode::ConsistentSnapshot) {
+            self.take_snapshot(running).await?;
+        }
         Ok(Reply::done())
     }
 
     /// Ends the transaction. Begins the next one after `AND CHAIN`.
     pub(super) fn end_transaction(&mut self, completion: Completion) {
         self.released |= completion.release;
-        let Transaction { has_locks, modes, .. } = self.transaction;
-        let modes = if completion.chain { modes } else { Modes::default() };
-        self.transaction =
-            Transaction { open: completion.chain, has_locks, modes, ..Transaction::default() };
+        let Transaction { has_locks, has_write_locks, modes, snapshot, .. } =
+            std::mem::take(&mut self.transaction);
+        self.transaction = Transaction {
+            open: completion.chain,
+            has_locks,
+            has_write_locks,
+            modes: if completion.chain { modes } else { Modes::default() },
+            // Locks outlast `COMMIT`.
+            snapshot: if has_locks { snapshot } else { None },
+            ..Transaction::default()
+        };
     }
 
-    /// Executes `LOCK TABLES` or `UNLOCK TABLES`. As in StarRocks, nothing is locked, and the
-    /// statement is accepted because clients send it for a dump.
-    pub(super) fn lock_tables(&mut self, sql: &str) -> Result<Reply, Failure> {
+    /// Executes `LOCK TABLES` or `UNLOCK TABLES`. As in StarRocks, nothing is locked. A snapshot
+    /// stands in for the locks of a reader.
+    pub(super) async fn lock_tables(
+        &mut self,
+        sql: &str,
+        running: &Running,
+    ) -> Result<Reply, Failure> {
         let has_locks = begins_with(sql, "LOCK");
         if has_locks {
             self.check_lasting()?;
         }
+
+        // `mysqldump --single-transaction` unlocks without a lock, and goes on with its snapshot.
+        if has_locks || self.transaction.has_locks {
+            self.transaction.snapshot = None;
+        }
         self.transaction.has_locks = has_locks;
+        self.transaction.has_write_locks =
+            tokens(sql).is_ok_and(|all| all.iter().any(|token| token.is_word("WRITE")));
+        if has_locks {
+            self.take_snapshot(running).await?;
+        }
         Ok(Reply::done())
     }
 

@@ -31,6 +31,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::strict("trim", (1, 2), Text, |a| trim(a, (true, true))),
     Function::strict("ltrim", (1, 2), Text, |a| trim(a, (true, false))),
     Function::strict("rtrim", (1, 2), Text, |a| trim(a, (false, true))),
+    // SQLite's function of this name would unquote a text, and its operator does not.
+    Function::native("json_extract", (2, 2), Fixed(Text), "->"),
     Function::strict("replace", (3, 3), Text, replace),
     Function::strict("locate", (2, 3), Int, |a| locate(a, Ignored)),
     Function::strict("locate by bytes", (2, 3), Int, |a| locate(a, Exact)),
