@@ -196,6 +196,7 @@ impl Backend for Services {
             }
             Statement::Account(statement) => marked(changes, self.run_account(context, statement)),
             Statement::Wait => marked(changes, self.wait(context)),
+            Statement::TakeSnapshot => marked(changes, self.take_snapshot(context)),
             Statement::CheckChoice => marked(changes, self.check_choice(context)),
             Statement::Kill { target, id } => marked(changes, self.kill(context, id, target)),
             Statement::SetSettings(settings) => {

@@ -25,7 +25,7 @@ use super::lifecycle::unreadable;
 use super::permission::{check_grant, check_module};
 use crate::cluster::Health;
 use crate::query::{HOST_DATABASE, Page, Relations, Scope, TextKind};
-use crate::session::{self, StatementContext, TransactionDemands};
+use crate::session::{self, SnapshotState, StatementContext};
 use crate::state_machine::privileges::require;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, format_time};
@@ -62,7 +62,8 @@ pub struct Snapshot {
     /// False if the view may be too old for the data of an application.
     shows_data: bool,
     has_withheld_data: AtomicBool,
-    demands: TransactionDemands,
+    /// The state from which a transaction reads such data, or the reason why it cannot.
+    of_transaction: Result<Option<Arc<SnapshotState>>, Failure>,
     /// The time that a module with such data gets, as its queries do.
     time_us: u64,
     deadline: Instant,
@@ -169,7 +170,7 @@ impl Snapshot {
             has_other_modules: true,
             shows_data: true,
             has_withheld_data: AtomicBool::new(false),
-            demands: context.demands,
+            of_transaction: Ok(None),
             deadline,
             cancel: context.cancel.clone(),
             host: Vec::new(),
@@ -181,6 +182,19 @@ impl Snapshot {
     /// Hides the relations of all modules but the chosen one, and gives that one the time of a run.
     pub fn for_live_query(self, time_us: u64) -> Self {
         Self { has_other_modules: false, time_us, ..self }
+    }
+
+    /// Takes the data of applications from the snapshot of the client's transaction. This state
+    /// becomes that snapshot if it is empty. Privileges and all else still come from this state.
+    pub fn in_transaction(self, context: &StatementContext) -> Self {
+        let of_transaction = match &context.snapshot {
+            Some(snapshot) if self.view.active_modules().any(Active::has_application_data) => {
+                let newest = SnapshotState { view: self.view.clone(), time_us: self.time_us };
+                snapshot.get_or_keep(newest).map(Some)
+            }
+            _ => context.demands.check_read().map(|()| None),
+        };
+        Self { of_transaction, ..self }
     }
 
     /// Makes each lookup of an application's table fail.
@@ -198,7 +212,16 @@ impl Snapshot {
         if !active.has_application_data() {
             return Ok(());
         }
-        self.demands.check_read()?;
+        if let Some(kept) = self.of_transaction.clone()?
+            && kept.view.module(Some(active.name())).is_none_or(|old| old.since != active.since)
+        {
+            let message = format!(
+                "a version of the module '{}' was activated after this transaction took its \
+                 snapshot. Run COMMIT or UNLOCK TABLES, and begin again",
+                active.name()
+            );
+            return Err(Failure::of(errors::IN_TRANSACTION, message));
+        }
         if !self.shows_data {
             self.has_withheld_data.store(true, Ordering::Relaxed);
             return Err(Failure::of(errors::LAGGING, "the leader has not confirmed this state"));
@@ -224,10 +247,13 @@ impl Snapshot {
         active: &Active,
         work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
     ) -> Result<T, Failure> {
-        let mut call =
-            self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        let (view, time_us) = match &self.of_transaction {
+            Ok(Some(kept)) if active.has_application_data() => (&kept.view, kept.time_us),
+            _ => (&self.view, self.time_us),
+        };
+        let mut call = view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
         if active.has_application_data() {
-            call.context.time_us = self.time_us;
+            call.context.time_us = time_us;
         }
         let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
             Some(evaluator) => {
@@ -241,6 +267,10 @@ impl Snapshot {
 
     fn failure(&self, error: &ReadError) -> Failure {
         error.failure_for(sees_panics(&self.view, &self.caller))
+    }
+
+    pub fn view(&self) -> &MachineView {
+        &self.view
     }
 
     pub fn lsn(&self) -> u64 {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use quorate_wire::{Body, Column, Failure, Listing, Reply, Value};
 
+use super::browse::WithInformationSchema;
 use super::relations::Snapshot;
 use super::{Services, blocking};
 use crate::query;
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, Consistency, StatementContext};
-use crate::state_machine::MachineView;
+use crate::state_machine::{Active, MachineView};
 
 /// Maximum number of rows of a result. A larger result ends the query with an error.
 const ROWS_MAX: usize = 1_000_000;
@@ -36,8 +37,26 @@ impl Services {
             drop(snapshot);
             self.barrier.catch_up_unless_cut_off(context.deadline).await?;
         }
-        let snapshot = Arc::new(self.snapshot(&context, &scope, &sql).await?);
+        let snapshot = self.snapshot(&context, &scope, &sql).await?;
+        let snapshot = Arc::new(snapshot.in_transaction(&context));
         self.select_in(&snapshot, &context, scope, sql).await
+    }
+
+    /// Fills the snapshot of a transaction that begins. A dump of the catalog needs neither that
+    /// nor a leader, so without a leader the snapshot is left to the first query that needs it.
+    pub(super) async fn take_snapshot(&self, context: StatementContext) -> Result<Answer, Failure> {
+        let machine = self.cluster.machine();
+        let has_data = machine.view().active_modules().any(Active::has_application_data);
+        if has_data
+            && context.snapshot.is_some()
+            && self.barrier.wait(&context).await.is_ok()
+            && (context.consistency != Consistency::Auto
+                || self.barrier.catch_up_unless_cut_off(context.deadline).await.is_ok())
+        {
+            let newest = Snapshot::take(&self.health, &self.evaluator, &context, "").await?;
+            drop(newest.in_transaction(&context));
+        }
+        Ok(Answer::new(Reply::done(), machine.lsn().0))
     }
 
     async fn select_in(
@@ -53,8 +72,8 @@ impl Services {
             limits.memory_bytes =
                 limits.memory_bytes.min(usize::try_from(*own).unwrap_or(usize::MAX));
         }
-        let (lsn, snapshot, cancel) =
-            (snapshot.lsn(), Arc::clone(snapshot), context.cancel.clone());
+        let (lsn, cancel) = (snapshot.lsn(), context.cancel.clone());
+        let snapshot = WithInformationSchema::new(Arc::clone(snapshot), &context.caller);
         let select = move || query::select(&sql, &scope, snapshot, &limits, &cancel);
         let rows = self.on_query_thread(context.caller.id, select).await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
@@ -100,7 +119,8 @@ impl Services {
         let snapshot = self.snapshot(&context, &scope, &sql).await?;
         let limits = self.limits(&context);
         self.on_query_thread(context.caller.id, move || {
-            query::describe(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)
+            let snapshot = WithInformationSchema::new(Arc::new(snapshot), &context.caller);
+            query::describe(&sql, &scope, snapshot, &limits, &context.cancel)
         })
         .await
     }
