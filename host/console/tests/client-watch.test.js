@@ -115,7 +115,7 @@ test("watches work through nginx without sticky sessions, and through a kill", a
   const servers = cluster.restUrls().map((url) => `server ${new URL(url).host};`);
   const conf = manualBlock(cluster, "nginx", port)
     .replace(servers[0], servers.join(" "))
-    .replace(" ssl;", `; access_log ${log};`);
+    .replace(" ssl http2;", `; access_log ${log};`);
   startNginx(cluster, conf);
   const seats = cluster.client(t, { urls: `http://127.0.0.1:${port}` });
   const watches = [];
