@@ -258,8 +258,8 @@ table! {
         "The client of a gRPC stream has read no message for too long.",
         "Read faster. Subscribe again after the last LSN that was processed.";
     1179 "25000" IN_TRANSACTION:
-        "A module's command cannot be rolled back, and its reads share no snapshot, so it refuses \
-         a transaction that relies on that. Nothing was changed.",
+        "A module's command cannot be rolled back, or a read cannot have the snapshot of its \
+         transaction. Nothing was changed.",
         "Turn autocommit on, and leave out BEGIN and LOCK TABLES. Send commands that belong \
          together as an atomic batch.";
     1193 "HY000" UNKNOWN_VARIABLE:
