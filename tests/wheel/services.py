@@ -37,7 +37,8 @@ def free_ports(count):
 
 
 class Frontend:
-    def __init__(self, folder, ports):
+    def __init__(self, folder, ports, settings):
+        self.settings = settings
         self.folder, self.ports, self.process = folder, dict(zip(PORTS, ports, strict=True)), None
         self.console = f"http://127.0.0.1:{self.ports['http_port']}"
         self.rest = f"http://127.0.0.1:{self.ports['rest_port']}"
@@ -47,7 +48,7 @@ class Frontend:
     def start(self, *arguments):
         settings = self.ports | {"meta_dir": self.folder, "development": "true", "ballast_bytes": 0}
         settings["insecure"] = "true"
-        words = [f"--set={key}={value}" for key, value in settings.items()]
+        words = [f"--set={key}={value}" for key, value in (settings | self.settings).items()]
         # All clusters of a test run compile each module once.
         compiled = {"QUORATE_COMPILED_MODULES": str(self.folder.parents[1] / "compiled")}
         with self.folder.with_suffix(".log").open("a") as log:
@@ -83,18 +84,21 @@ class Frontend:
 
 
 class Cluster:
-    """Its first module is seats."""
+    """Its first module is a version of seats."""
 
-    def __init__(self, folder, count):
+    def __init__(self, folder, count, module, settings):
+        self.module = module
         ports = iter(free_ports(count * len(PORTS)))
         own_ports = ([next(ports) for _ in PORTS] for _ in range(count))
-        self.frontends = [Frontend(folder / f"fe{at}", own) for at, own in enumerate(own_ports)]
+        self.frontends = [
+            Frontend(folder / f"fe{at}", own, settings) for at, own in enumerate(own_ports)
+        ]
         self.consoles = [frontend.console for frontend in self.frontends]
         self.variables = {"QUORATE_ENDPOINTS": ",".join(one.rpc for one in self.frontends)}
 
     def start(self):
         first, *others = self.frontends
-        first.start(f"--module={module_file('seats-1.0.0')}")
+        first.start(f"--module={module_file(self.module)}")
         wait_until(first.is_ready, "the first frontend is ready")
         for other in others:
             self.sql(f"ALTER SYSTEM ADD FOLLOWER '{other.peer}'")
@@ -147,8 +151,8 @@ class Cluster:
 
 
 @contextmanager
-def running_cluster(folder, count):
-    cluster = Cluster(folder, count)
+def running_cluster(folder, count, module="seats-1.0.0", settings=None):
+    cluster = Cluster(folder, count, module, settings or {})
     with ExitStack() as ending:
         for frontend in cluster.frontends:
             ending.callback(frontend.kill)
@@ -182,7 +186,7 @@ class Relayed(BaseHTTPRequestHandler):
     def forward(self):
         with self.asked() as response:
             if response.length is not None:
-                return self.answer(response.status, response.read())
+                return self.answer(response.status, response.read(), response.getheaders())
             self.close_connection = True
             with suppress(OSError, http.client.HTTPException):
                 self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")
@@ -197,10 +201,11 @@ class Relayed(BaseHTTPRequestHandler):
     def hang_up(self):
         self.close_connection = True
 
-    def answer(self, status, body):
-        self.wfile.write(
-            b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body)
-        )
+    def answer(self, status, body, headers=()):
+        own = [(name, value) for name, value in headers if name.lower().startswith("quorate-")]
+        lines = "".join(f"{name}: {value}\r\n" for name, value in own)
+        head = f"HTTP/1.1 {status} -\r\n{lines}Content-Length: {len(body)}\r\n\r\n"
+        self.wfile.write(head.encode() + body)
 
     def log_message(self, *_):
         pass

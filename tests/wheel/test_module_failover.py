@@ -64,7 +64,7 @@ def test_each_call_runs_exactly_once_through_kills(cluster, show, calls, kills):
 
         assert seats.call("taken", show=show) == list(range(calls))
         seen = [events.get(SECONDS_MAX).data["seat"] for _ in range(calls)]
-        assert sorted(seen) == list(range(calls))
+        assert seen == list(range(calls))
 
 
 def used_frontend(cluster, module):

@@ -56,7 +56,7 @@ pub struct Module {
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
 /// The Rust modules and rules of this repository, including the other versions that tests activate.
-pub const MODULES: [Module; 21] = [
+pub const MODULES: [Module; 22] = [
     CATALOG,
     Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "kv", variant: None, features: &[] },
@@ -67,6 +67,7 @@ pub const MODULES: [Module; 21] = [
     Module { name: "seats", variant: None, features: &[] },
     Module { name: "seats", variant: Some("0.2.0"), features: &["by-hand"] },
     Module { name: "seats", variant: Some("1.1.0"), features: &["wrapped"] },
+    Module { name: "seats", variant: Some("1.2.0"), features: &["journal"] },
     Module { name: "seats", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "bank", variant: None, features: &[] },
     Module { name: "board", variant: None, features: &[] },

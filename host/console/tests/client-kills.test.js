@@ -9,7 +9,7 @@ const [CALLS, KILLS] = [10_000, 6];
 
 const cluster = Seats.forFile();
 
-test("10,000 calls through repeated kills run exactly once each", async (t) => {
+test("10,000 calls through repeated kills run exactly once each, in order", async (t) => {
   const seats = cluster.client(t, { attemptTimeoutMs: undefined });
   const watched = record(seats, { show: "aida" });
   const { position } = await seats.callWithPosition("taken", { show: "aida" });
@@ -38,10 +38,7 @@ test("10,000 calls through repeated kills run exactly once each", async (t) => {
 
   assert.deepEqual(await seats.call("taken", { show: "aida" }), numbers);
   await following;
-  assert.deepEqual(
-    published.toSorted((one, other) => one - other),
-    numbers,
-  );
+  assert.deepEqual(published, numbers);
   await watched.shows(numbers);
   const counts = watched.seen.map((taken) => /** @type {number[]} */ (taken).length);
   assert(

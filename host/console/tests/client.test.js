@@ -77,24 +77,27 @@ test("all attempts have one key and one body, so a command runs once", async (t)
   assert.deepEqual(await seats.call("taken", { show: "lost" }), [1]);
 });
 
-test("many calls are in flight, and the floor stays at the oldest of them", async (t) => {
+test("commands that wait share a request, and each has its own outcome and position", async (t) => {
   const { relay, seats } = await relayed(t);
-  let release = () => {};
-  /** @type {Promise<"lose">} */
-  const held = new Promise((done) => {
-    release = () => done("lose");
-  });
-  relay.decide = () => (relay.requests.length === 1 ? held : "pass");
-  const slow = seats.call("reserve", place("many", 0));
-  await eventually(() => assert.equal(relay.requests.length, 1));
+  await seats.call("reserve", place("many", 0));
+  relay.plan("lose");
   const { signal } = new AbortController();
-  const numbers = Array.from({ length: 150 }, (_, at) => at + 1);
-  await Promise.all(numbers.map((seat) => seats.call("reserve", place("many", seat), { signal })));
-  release();
-  await slow;
-  assert.deepEqual(await seats.call("taken", { show: "many" }), [0, ...numbers]);
-  const floors = relay.requests.map(({ headers }) => headers["idempotency-floor"]);
-  assert.deepEqual(floors, [...Array(152).fill("0"), "151"]);
+  const numbers = Array.from({ length: 150 }, (_, at) => at);
+  const reserve = (/** @type {number} */ seat) =>
+    seats.callWithPosition("reserve", place("many", seat), { signal });
+  const [taken, first, ...others] = numbers.map(reserve);
+  await assert.rejects(taken, { name: "Refused", error: "DUPLICATE" });
+  await Promise.all(others);
+  assert(relay.requests.length < 20, `${relay.requests.length} requests`);
+
+  const seen = [];
+  const { position } = await first;
+  for await (const { data } of seats.events({ topics: ["changes"], after: position })) {
+    if (seen.push(data.seat) === others.length) break;
+  }
+  assert.deepEqual(seen, numbers.slice(2));
+  await seats.call("taken", { show: "many" });
+  assert.equal(relay.requests.at(-1)?.headers["idempotency-floor"], "151");
 });
 
 test("an unknown outcome has a key that can be repeated after later calls", async (t) => {

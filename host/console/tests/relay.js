@@ -1,4 +1,4 @@
-// A proxy before one frontend. It records each request, and can lose or delay what a test chooses.
+// A proxy before one frontend. It records the calls, and can lose or delay what a test chooses.
 
 import { once } from "node:events";
 import { createServer, request } from "node:http";
@@ -55,8 +55,10 @@ export class Relay {
     this.open += 1;
     answer.on("close", () => this.open--);
     const sent = { path, headers, body: await text(asked).catch(() => "") };
-    this.requests.push(sent);
-    const fate = await this.decide(sent);
+    // A client asks for the description whenever one of its first calls would wait.
+    const isAside = path.endsWith("/openapi.json");
+    if (!isAside) this.requests.push(sent);
+    const fate = isAside ? "pass" : await this.decide(sent);
     if (fate === "hang") return;
     if (typeof fate === "object") {
       const refusal = { ...fate, error: "OUTCOME_UNKNOWN", code: 1105, message: "too old" };

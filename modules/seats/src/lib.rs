@@ -1,6 +1,7 @@
-//! A service that reserves seats, in four versions, for the tests of applications.
+//! A service that reserves seats, in five versions, for the tests of applications.
 
 pub mod by_hand;
+pub mod journal;
 #[cfg(test)]
 mod tests;
 pub mod wrapped;
@@ -176,8 +177,13 @@ pub mod second {
     }
 }
 
-#[cfg(not(any(feature = "by-hand", feature = "v2", feature = "wrapped")))]
+#[cfg(not(any(feature = "by-hand", feature = "journal", feature = "v2", feature = "wrapped")))]
 export!(first::Module);
+#[cfg(all(
+    feature = "journal",
+    not(any(feature = "by-hand", feature = "v2", feature = "wrapped"))
+))]
+export!(journal::Module);
 #[cfg(all(feature = "wrapped", not(any(feature = "by-hand", feature = "v2"))))]
 export!(wrapped::Module);
 #[cfg(all(feature = "by-hand", not(feature = "v2")))]

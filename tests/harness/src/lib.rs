@@ -61,6 +61,8 @@ pub mod modules {
     pub const SEATS_BY_HAND: &str = env!("MODULE_SEATS_0_2_0");
     /// Its version 1.1.0, which has routes of its own at the paths of batches and live queries.
     pub const SEATS_WRAPPED: &str = env!("MODULE_SEATS_1_1_0");
+    /// Its version 1.2.0, whose rows show the order of its commands.
+    pub const SEATS_JOURNAL: &str = env!("MODULE_SEATS_1_2_0");
     /// Its version 2.0.0, which changes incompatibly.
     pub const SEATS_2: &str = env!("MODULE_SEATS_2_0_0");
     /// The service of the benchmark, which moves money between accounts.
