@@ -12,6 +12,8 @@ const WITH_API: u8 = 3;
 /// The version byte of an [`Api`] that begins with its fields of level 10. An interface of an
 /// earlier version follows them.
 const WITH_POLICIES: u8 = 4;
+/// The same for the paths that a module answers itself, which precede those fields.
+const WITH_OWN_PATHS: u8 = 5;
 /// The maximum number of lists, maps and options around a type.
 const NESTING_MAX: usize = 32;
 
@@ -52,11 +54,18 @@ pub struct Api {
     /// The queues whose jobs do not wait after a leap of the time. They need level 10.
     #[doc(hidden)]
     pub leap_ignoring_queues: Vec<String>,
+    /// The paths that the module answers besides its calls, if it declares them (level 10).
+    #[doc(hidden)]
+    pub own_paths: Option<Vec<String>>,
 }
 
 /// An interface has the lowest version that can hold it: release 0.4.0 reads 1, and 0.5.0 reads 2.
 impl Codec for Api {
     fn encode(&self, out: &mut Writer) {
+        if let Some(paths) = &self.own_paths {
+            out.byte(WITH_OWN_PATHS);
+            paths.encode(out);
+        }
         if self.has_policies() {
             out.byte(WITH_POLICIES);
             self.visible_tables.encode(out);
@@ -79,7 +88,11 @@ impl Codec for Api {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (visible_tables, leap_ignoring_queues, version) = match input.byte()? {
+        let (own_paths, version) = match input.byte()? {
+            WITH_OWN_PATHS => (Some(Codec::decode(input)?), input.byte()?),
+            version => (None, version),
+        };
+        let (visible_tables, leap_ignoring_queues, version) = match version {
             WITH_POLICIES => (Codec::decode(input)?, Codec::decode(input)?, input.byte()?),
             version => (BTreeMap::new(), Vec::new(), version),
         };
@@ -96,6 +109,7 @@ impl Codec for Api {
             layout: (version > 1).then(|| Layout::decode(input, version == 3)).transpose()?,
             visible_tables,
             leap_ignoring_queues,
+            own_paths,
         })
     }
 }
@@ -236,6 +250,14 @@ impl Api {
         Self { has_idempotency_keys: true, ..self }
     }
 
+    /// Declares the paths that the module answers besides its calls, such as `/report`. The host
+    /// then answers `/batch.json` and `/watch.json` unless they are among them. With this
+    /// declaration, the module needs release 0.7.0.
+    #[must_use]
+    pub fn with_own_paths(self, paths: &[&str]) -> Self {
+        Self { own_paths: Some(paths.iter().map(|path| (*path).to_owned()).collect()), ..self }
+    }
+
     /// Returns the result of the export `describe` for a module with this interface.
     #[doc(hidden)]
     pub fn pack_with(&self, description: &Description) -> Vec<u8> {
@@ -368,6 +390,13 @@ mod tests {
             ..Api::default()
         };
         assert_eq!(api.pack(), [4, 1, 1, b't', 7, 1, 1, b'q', 1, 0, 0, 0, 0, 0, 0]);
+        assert_eq!(Api::unpack(&api.pack()), Ok(api));
+    }
+
+    #[test]
+    fn the_own_paths_of_an_interface_precede_its_earlier_form() {
+        let api = Api::default().with_own_paths(&["/a"]);
+        assert_eq!(api.pack(), [5, 1, 2, b'/', b'a', 1, 0, 0, 0, 0, 0, 0]);
         assert_eq!(Api::unpack(&api.pack()), Ok(api));
     }
 

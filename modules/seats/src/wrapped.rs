@@ -14,7 +14,7 @@ impl Machine for Module {
     }
 
     fn api() -> Option<Api> {
-        Service::api()
+        Service::api().map(|api| api.with_own_paths(&["/batch.json", "/watch.json"]))
     }
 
     fn evaluate(
