@@ -8,6 +8,7 @@ mod counted;
 mod decide;
 mod documents;
 mod failures;
+mod finality;
 mod keys;
 mod own_routes;
 mod plan;
@@ -30,6 +31,7 @@ use tokio::time::{Instant, timeout_at};
 use self::documents::Written;
 use self::failures::{aborted, rejected};
 pub(super) use self::failures::{rendered, trapped};
+use self::finality::own_verdict;
 pub(super) use self::own_routes::FreePaths;
 pub(super) use self::resolve::{RequestKind, ResolvedRequest};
 use self::stages::{PendingCommand, StagedRequest};
@@ -39,8 +41,8 @@ use crate::cluster::Cluster;
 use crate::contract;
 use crate::raft::ProposeError;
 use crate::session::trace::TimedStage;
-use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext};
-use crate::state_machine::Active;
+use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Verdict};
+use crate::state_machine::{Active, AwaitedReply};
 use crate::types::{Action, Caller, Lsn, Outcome, Rejection, Room};
 
 /// Maximum time by which an epilogue delays the answer to its request.
@@ -86,7 +88,12 @@ fn proposal(
     async move {
         let node = cluster.node();
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
-        node.proposer().propose_or_give_up(&caller, action, room, deadline, give_up).await
+        let mut reply = AwaitedReply::new(cluster.machine());
+        let on_open = |request| reply.expect(request);
+        let proposed =
+            node.proposer().propose_or_give_up(&caller, action, room, deadline, give_up, on_open);
+        let (lsn, outcome) = proposed.await?;
+        Ok((lsn, reply.completed(lsn, outcome, deadline.into_std()).await))
     }
 }
 
@@ -105,6 +112,14 @@ impl Services {
         }
         if let Ok(answer) = &mut answer {
             self.add_position(&context, answer);
+        }
+        if request.is_http() && context.module.is_some() {
+            let mut verdict = own_verdict(request, &answer);
+            if verdict != Verdict::Final {
+                let judged = self.verdict_on_all_attempts(&context, request, &answer, verdict);
+                verdict = Box::pin(judged).await;
+            }
+            *request.receipt().verdict.lock() = Some(verdict);
         }
         if let Some(statement) = epilogue {
             self.audit_epilogue(&context, &statement, &answer);

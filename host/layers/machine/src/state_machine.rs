@@ -25,6 +25,7 @@
 mod accounts;
 mod activation_check;
 mod apply;
+mod awaited_replies;
 mod breaking;
 mod call_counts;
 mod changes;
@@ -79,6 +80,7 @@ pub use apply::{
     TOKENS_PER_USER_MAX, UPLOADS_MAX, USERS_MAX, Written, is_address, may_be_repeated,
 };
 use arc_swap::ArcSwap;
+pub use awaited_replies::AwaitedReply;
 pub use breaking::{Noticed, noticed};
 use bytes::Bytes;
 pub use call_counts::{CallCounter, CallFigures, OTHER_CALL};

@@ -19,7 +19,9 @@ use super::decide::Evaluated;
 use super::failures::{aborted, rejected};
 use super::keys::EXPIRED_STATUS;
 use super::resolve::{RequestKind, ResolvedRequest};
-use crate::session::{BATCH_CALLS_MAX, Call, Request, StatementContext, json_text, shortened};
+use crate::session::{
+    BATCH_CALLS_MAX, Call, Request, StatementContext, Verdict, json_text, shortened,
+};
 use crate::state_machine::MachineView;
 use crate::types::{
     BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Feature, Outcome, Rejection,
@@ -131,6 +133,7 @@ impl Services {
             let message = format!("batches need cluster version {level}; run `quorate upgrade`");
             return Err(Failure::of(errors::UNSUPPORTED, message));
         }
+        batch.check_head_of_batch()?;
         let body = parse(batch.json().unwrap_or_default())?;
 
         let mut whole = Evaluated::of_no_calls(resolved.clone());
@@ -194,6 +197,7 @@ impl Services {
             }
             BatchResults::Undone { position, outcome } => {
                 let failure = result_of(outcome).err().ok_or_else(unreadable)?;
+                *request.receipt().verdict.lock() = Some(Verdict::of_failure(&failure));
                 let members = failure_json(&failure).split_off(1);
                 let json = format!("{{\"position\":{position},{members}");
 

@@ -57,7 +57,10 @@ impl ResolvedRequest {
         }
 
         let Some(hash) = request.hash_for_key() else { return Ok(None) };
-        let key = IdempotencyKey { text: text.clone(), request: hash, floor: None };
+        // Below level 10 a client keeps its order as far as it can, by waiting for each answer.
+        let has_orders = self.view.level().has(Feature::CallOrder);
+        let order = if has_orders { request.order().cloned() } else { None };
+        let key = IdempotencyKey { text: text.clone(), request: hash, floor: None, order };
         let key = self.without_quotes(user, key)?;
         match &sent.floor {
             Some(floor) => self.with_floor(key, floor).map(Some),
@@ -140,7 +143,10 @@ impl ResolvedRequest {
                 Err(error) => Err(unreadable(format!("the first answer cannot be read: {error}"))),
             },
             Outcome::Refused(failure) => Err(failure),
-            Outcome::Rejected(rejection) => Err(rejection.failure()),
+            // No other rejection than a panic is kept.
+            Outcome::Rejected(rejection) => {
+                Err(Failure::of(errors::MODULE_ABORTED, rejection.failure().message))
+            }
         }
     }
 }

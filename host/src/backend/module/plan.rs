@@ -23,9 +23,13 @@ impl EvaluationPlan {
     /// Returns whether an evaluation on an old state is worth trying. A query needs the barrier, so
     /// it would only be evaluated twice.
     pub fn may_precede_barrier(&self, request: &Request) -> bool {
-        // Only the present level tells whether the quotes belong to a key.
-        let has_quotes = self.key.as_ref().is_some_and(|key| key.text.starts_with('"'));
-        self.resolved.may_be_command(request) && self.answer.is_none() && !has_quotes
+        // Only the present level tells whether the quotes belong to a key, and whether an order
+        // must be dropped.
+        let needs_level = self
+            .key
+            .as_ref()
+            .is_some_and(|key| key.text.starts_with('"') || key.order.as_ref() != request.order());
+        self.resolved.may_be_command(request) && self.answer.is_none() && !needs_level
     }
 }
 

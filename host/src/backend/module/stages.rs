@@ -33,8 +33,8 @@ use crate::session::trace::TimedStage;
 use crate::session::{Answer, Consistency, FollowUp, Request, StatementContext};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{
-    Action, BatchCommand, CallBatch, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection,
-    Room,
+    Action, BatchCommand, CallBatch, CallOrder, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest,
+    OrderRole, Rejection, Room,
 };
 
 /// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
@@ -291,6 +291,17 @@ impl<'a> StagedRequest<'a> {
             }
             _ => services.evaluate_with_documents(context, request, &resolved, turn).await,
         };
+        // The state lacks the commands that this one follows, so a result that rests on it is left
+        // to the client's next request. The SDK of 0.5.0 reads the context, but its commands do not
+        // depend on that.
+        if request.order().is_some_and(|order| order.role == OrderRole::Follows) {
+            let is_service = resolved.active.module.api().is_some_and(|api| api.layout.is_some());
+            let is_free =
+                |it: &Evaluated| it.is_stateless_command() || (is_service && it.has_command());
+            if !evaluated.as_ref().is_ok_and(is_free) {
+                return Err(CallOrder::refusal().into());
+            }
+        }
         if self.is_deferred && self.needs_barrier(&evaluated, key.is_some()) {
             if context.consistency != Consistency::Auto {
                 return Ok(RequestStage::Confirm);
@@ -466,6 +477,9 @@ impl<'a> StagedRequest<'a> {
     async fn propose(&mut self, command: PendingCommand) -> NextStage {
         let Self { services, context, progress, .. } = *self;
         progress.set_proposed(true);
+        if command.key.as_ref().is_some_and(|key| key.order.is_some()) {
+            self.request.receipt().proposed.notify_one();
+        }
         let builds_index = services.builds_index(context);
         let ended = match self.turn.as_mut().filter(|_| !command.served.is_empty()) {
             Some(turn) => {

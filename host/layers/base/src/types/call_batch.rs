@@ -99,7 +99,12 @@ mod tests {
     fn the_bytes_of_a_batch_and_of_its_results_are_fixed() {
         let refused = BatchedCall::Refused(Failure::new(7, "s", "m"));
         let calls = vec![BatchedCall::Command(Bytes::from_static(b"p")), refused];
-        let key = Some(IdempotencyKey { text: "k".into(), request: [5; 32], floor: Some(8) });
+        let key = Some(IdempotencyKey {
+            text: "k".into(),
+            request: [5; 32],
+            floor: Some(8),
+            order: None,
+        });
         let (digest, batch) = (ModuleDigest([7; 32]), CallBatch { is_atomic: true, calls });
         let action = Action::Batch(BatchCommand { key, digest, batch });
         let calls = b"\x01\x02\x00\x01p\x01\x07\x01s\x01m";

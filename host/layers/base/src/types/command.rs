@@ -7,7 +7,7 @@ use super::account::AccountCommand;
 use super::call_batch::BatchCommand;
 use super::caller::Caller;
 use super::frontend::{Frontend, Ports};
-use super::idempotency::{IdempotencyKey, KeyedCommand};
+use super::idempotency::{CallOrder, IdempotencyKey, KeyedCommand};
 use super::ids::{ClusterId, Generation, Lsn, ModuleDigest, NodeId, RequestId};
 use super::job::JobId;
 use super::level::{Feature, Level, Levels};
@@ -60,11 +60,20 @@ mod tag {
     pub const KEYED: u8 = 3;
     pub const KEYED_WITH_FLOOR: u8 = 4;
     pub const BATCH: u8 = 5;
+    /// The order of a command with a key. The command follows, with its own tag.
+    pub const ORDERED: u8 = 6;
 }
 
 /// Written by hand, because a keyed command has two tags: level 7 knows no floor.
 impl Codec for Action {
     fn encode(&self, out: &mut Writer) {
+        if let Self::Keyed(KeyedCommand { key, .. })
+        | Self::Batch(BatchCommand { key: Some(key), .. }) = self
+            && let Some(order) = &key.order
+        {
+            out.byte(tag::ORDERED);
+            order.encode(out);
+        }
         match self {
             Self::Module { digest, payload } => {
                 out.byte(tag::MODULE);
@@ -98,23 +107,35 @@ impl Codec for Action {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        Ok(match input.byte()? {
+        let (order, found) = match input.byte()? {
+            tag::ORDERED => (Some(CallOrder::decode(input)?), input.byte()?),
+            found => (None, found),
+        };
+        let mut action = match found {
             tag::MODULE => {
                 Self::Module { digest: Codec::decode(input)?, payload: Codec::decode(input)? }
             }
             tag::HOST => Self::Host(Codec::decode(input)?),
             tag::CLOCK => Self::Clock(Codec::decode(input)?),
-            found @ (tag::KEYED | tag::KEYED_WITH_FLOOR) => {
+            tag::KEYED | tag::KEYED_WITH_FLOOR => {
                 let has_floor = found == tag::KEYED_WITH_FLOOR;
                 let floor = if has_floor { Some(u64::decode(input)?) } else { None };
                 let (text, request) = Codec::decode(input)?;
                 let (may_repeat, digest, payload) = Codec::decode(input)?;
-                let key = IdempotencyKey { text, request, floor };
+                let key = IdempotencyKey { text, request, floor, order: None };
                 Self::Keyed(KeyedCommand { key, may_repeat, digest, payload })
             }
             tag::BATCH => Self::Batch(Codec::decode(input)?),
             unknown => return Err(DecodeError::Unknown(unknown)),
-        })
+        };
+
+        match &mut action {
+            Self::Keyed(KeyedCommand { key, .. })
+            | Self::Batch(BatchCommand { key: Some(key), .. }) => key.order = order,
+            _ if order.is_some() => return Err(DecodeError::Range),
+            _ => {}
+        }
+        Ok(action)
     }
 }
 
@@ -379,7 +400,7 @@ mod tests {
             [&[0][..], &[7; 32], b"\x01p"].concat()
         );
         assert_eq!(Action::Host(HostCommand::Set(Vec::new())).pack(), [1, 6, 0]);
-        assert_eq!(Action::unpack(&[6]), Err(DecodeError::Unknown(6)));
+        assert_eq!(Action::unpack(&[7]), Err(DecodeError::Unknown(7)));
     }
 
     #[test]

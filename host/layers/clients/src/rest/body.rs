@@ -48,9 +48,7 @@ pub async fn receive(
         let frame = timeout(pause_max, body.frame()).await;
         let Some(frame) = frame.map_err(|_| stalled(pause_max))? else { break };
         // The client gets no answer if it has disconnected.
-        let frame = frame.map_err(|error| {
-            Failure::of(errors::INVALID_ARGUMENT, format!("the body is incomplete: {error}"))
-        })?;
+        let frame = frame.map_err(|error| incomplete(&error.to_string()))?;
         if let Some(data) = frame.data_ref() {
             received.add(data)?;
         }
@@ -64,8 +62,13 @@ fn too_large() -> Failure {
 }
 
 fn stalled(pause_max: Duration) -> Failure {
-    let message = format!("no part of the body came for {} s", pause_max.as_secs());
-    Failure::of(errors::INVALID_ARGUMENT, message)
+    incomplete(&format!("no part of it came for {} s", pause_max.as_secs()))
+}
+
+/// The fault lies in the network or a proxy, so the same request may succeed.
+fn incomplete(reason: &str) -> Failure {
+    let message = format!("the body is incomplete ({reason}); nothing was changed. Send it again");
+    Failure::of(errors::BUSY, message)
 }
 
 /// The part of a body that has arrived.

@@ -1,7 +1,11 @@
 //! HTTP requests that a module answers: the one in a path `/modules/NAME/..`, or the default one.
 
+mod shared;
+mod verdict;
+
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -11,15 +15,20 @@ use parking_lot::Mutex;
 use quorate_wire::api::failure_json;
 use quorate_wire::{Body, BodyPart, Failure, Header, HttpAnswer, HttpRequest, Reply, errors};
 
+use self::shared::SHARED_PATH;
+pub use self::verdict::{Receipt, Verdict};
 use crate::session::diagnostics::shortened;
 use crate::session::execute::Ended;
 use crate::session::running::{Effect, Running};
 use crate::session::{
     Answer, AuditEvent, Call, Consistency, Request, Session, Sessions, Statement, StatementContext,
 };
+use crate::types::CallOrder;
 
 /// The beginning of a path that names a module.
 const MODULES: &str = "/modules/";
+/// The header by which a client numbers its requests.
+const ORDER_HEADER: &str = "quorate-order";
 
 /// The status if the client must log in.
 const UNAUTHORIZED: u16 = 401;
@@ -105,6 +114,34 @@ impl HttpReply {
         };
         Self { status, headers: vec![header], body: vec![format!("{text}\n").into()] }
     }
+
+    /// Returns the value of the header that has the [`Verdict`].
+    pub(crate) fn outcome(&self) -> Option<&str> {
+        let header = self.headers.iter().find(|header| header.name == Verdict::HEADER);
+        header.map(|header| header.value.as_str())
+    }
+
+    fn set_header(&mut self, name: &str, value: &str) {
+        self.headers.retain(|header| !header.name.eq_ignore_ascii_case(name));
+        self.headers.push(Header { name: name.to_owned(), value: value.to_owned() });
+    }
+
+    /// Adds the verdict if the path names a module. Other paths belong to protocols of their own.
+    fn judged(mut self, path: &str, verdict: Verdict) -> Self {
+        if named(path).is_some() {
+            self.set_header(Verdict::HEADER, verdict.name());
+        }
+        self
+    }
+}
+
+impl Receipt {
+    fn verdict_on(&self, answered: &Answered) -> Verdict {
+        self.verdict.lock().unwrap_or_else(|| match answered {
+            Ok((reply, _)) => Verdict::of_status(reply.status),
+            Err(failure) => Verdict::of_failure(failure),
+        })
+    }
 }
 
 impl Session {
@@ -120,17 +157,26 @@ impl Session {
         let statement = &format!("{} {}", request.method, request.path);
         let path = &statement[request.method.len() + 1..];
 
-        let answered = self.ask_module(request, statement).await;
+        let mut receipt = Arc::<Receipt>::default();
+        let answered = self.ask_module(request, statement, &mut receipt).await;
         self.sessions.note(began, answered.is_err());
         let ended = Ended { began, error: 0, rows: 0, is_query: false, statement };
         self.sessions.audit_answer(&answered, || self.audit_event(&ended));
-        match answered {
+        let verdict = receipt.verdict_on(&answered);
+        let reply = match answered {
             Ok((reply, _)) => reply,
             Err(failure) => self.sessions.http_failure(path, failure).await,
-        }
+        };
+        reply.judged(path, verdict)
     }
 
-    async fn ask_module(&mut self, mut request: HttpRequest, statement: &str) -> Answered {
+    /// Replaces `receipt` by that of the request, if the backend gets it as a whole.
+    async fn ask_module(
+        &mut self,
+        mut request: HttpRequest,
+        statement: &str,
+        receipt: &mut Arc<Receipt>,
+    ) -> Answered {
         self.refresh_user()?;
         let running = self.begin(statement, false);
         // Clients may write through one frontend and read through the next, without a session that
@@ -139,12 +185,27 @@ impl Session {
             "GET" | "HEAD" | "OPTIONS" => (Consistency::Linearizable, Effect::None),
             _ => (Consistency::LinearizableChange, Effect::Possible),
         };
+        let mut order = None;
         if let Some(path) = self.route(&request.path, &running).await? {
             request.path = path.to_owned();
+            order = request.header(ORDER_HEADER).map(order_in).transpose()?;
         }
         let context = StatementContext { consistency, ..self.context(&running) };
+
+        let request = match order {
+            Some(order) if request.method == "POST" && request.path == SHARED_PATH => {
+                let shared = Box::pin(self.run_shared(&context, &request, &order)).map(Ok);
+                // The calls answer for themselves, so only `KILL` or the time limit ends this wait.
+                let ended = running.wait(Effect::Possible, shared).await;
+                let unknown = |why: Failure| Failure::of(errors::OUTCOME_UNKNOWN, why.message);
+                return ended.map_err(unknown)?.map(|reply| (reply, 0));
+            }
+            Some(order) => Request::of_http(request).with_order(order),
+            None => Request::of_http(request),
+        };
+        *receipt = Arc::clone(request.receipt());
         let backend = self.sessions.backend();
-        let answer = backend.execute(context, Statement::Module(Request::of_http(request)));
+        let answer = backend.execute(context, Statement::Module(request));
         let answer = wait(&running, effect, statement, answer).await?;
         self.take_over(answer.lsn, &answer.reply.session);
         http_reply(answer, effect)
@@ -186,8 +247,27 @@ impl Session {
     }
 }
 
-fn http_reply(Answer { reply, lsn, documents, .. }: Answer, effect: Effect) -> Answered {
+fn order_in(header: &str) -> Result<CallOrder, Failure> {
+    CallOrder::parse(header).ok_or_else(|| {
+        let message = format!(
+            "a Quorate-Order has a name of at most {} characters, a dot and a number, as in \
+             f81d4fae.17",
+            CallOrder::CLIENT_BYTES_MAX
+        );
+        Failure::of(errors::INVALID_ARGUMENT, message)
+    })
+}
+
+fn http_reply(answer: Answer, effect: Effect) -> Answered {
+    let Answer { reply, lsn, documents, has_written, .. } = answer;
     let Reply { body: Body::Http(answer), .. } = reply else {
+        if has_written {
+            let message = format!(
+                "the command has run, at LSN {lsn}, but this frontend has no HTTP answer for it. \
+                 Send it again only if it had an Idempotency-Key"
+            );
+            return Err(Failure::of(errors::OUTCOME_UNKNOWN, message));
+        }
         let code = match effect {
             Effect::None => errors::OTHER,
             Effect::Possible => errors::OUTCOME_UNKNOWN,
@@ -278,7 +358,8 @@ impl Sessions {
     pub async fn http_failure(&self, path: &str, failure: Failure) -> HttpReply {
         let backend = self.backend();
         let module = named(path).map(|(name, _)| name).filter(|name| backend.has_path(name));
-        self.failure_of(module, failure).await
+        let verdict = Verdict::of_failure(&failure);
+        self.failure_of(module, failure).await.judged(path, verdict)
     }
 
     /// Returns the answer to a call over gRPC that failed. Its body is always the JSON of a
@@ -303,10 +384,16 @@ impl Sessions {
         let refusals = [(errors::ACCESS_DENIED, UNAUTHORIZED), (errors::DENIED, FORBIDDEN)];
         let refusal = refusals.iter().find(|(error, _)| error.is(&failure));
         let refusal = refusal.map(|(_, status)| *status);
-        let reply = match backend.http_failure(module, failure).await {
+        let may_pass = Verdict::of_failure(&failure) == Verdict::Retry;
+        let mut reply = match backend.http_failure(module, failure).await {
             Some(answer) => HttpReply::new(answer, Vec::new()),
             None => HttpReply::text(status, &message),
         };
+        // A module gives one of these statuses to an error that its table lacks.
+        if may_pass && [REFUSED_MIN, UNKNOWN].contains(&reply.status) {
+            reply.status = UNAVAILABLE;
+            reply.set_header("retry-after", "1");
+        }
         HttpReply { status: refusal.unwrap_or(reply.status), ..reply }
     }
 }

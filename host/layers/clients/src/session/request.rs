@@ -13,9 +13,11 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 use bytes::Bytes;
 use quorate_sql::called_name;
-use quorate_wire::{Api, Codec, Header, HttpRequest, Writer, api};
+use quorate_wire::{Api, Codec, Failure, Header, HttpRequest, Writer, api, errors};
 
+use super::Receipt;
 use super::outline::outline;
+use crate::types::CallOrder;
 use crate::wasm;
 
 const KEY_HEADER: &str = "idempotency-key";
@@ -24,6 +26,8 @@ const FLOOR_HEADER: &str = "idempotency-floor";
 const CALL_METHOD: &str = "POST";
 /// Maximum bytes of the length before a packed text, or of the count before a packed list.
 const LENGTH_BYTES_MAX: usize = 5;
+/// Maximum size of the query and the headers of a request with many calls, in bytes.
+const REPEATED_HEAD_BYTES_MAX: usize = 16 << 10;
 
 /// A request for a module. Its content is private, so that no call can pass as something else.
 #[derive(Debug)]
@@ -31,6 +35,8 @@ pub struct Request {
     content: Content,
     /// All evaluations of the request share this.
     for_sandbox: OnceLock<Arc<wasm::Request>>,
+    order: Option<CallOrder>,
+    receipt: Arc<Receipt>,
 }
 
 #[derive(Debug)]
@@ -92,7 +98,7 @@ impl SentKey {
         }
     }
 
-    fn to_headers(&self) -> Vec<Header> {
+    pub(super) fn to_headers(&self) -> Vec<Header> {
         let header = |(name, value): (&str, &Option<String>)| {
             Some(Header { value: value.clone()?, name: name.to_owned() })
         };
@@ -123,6 +129,14 @@ impl Call {
         Self { http: self.http.clone(), ..Self::new(name, arguments, self.key.clone()) }
     }
 
+    /// Refuses a batch whose head is too large to be repeated for each call.
+    ///
+    /// # Errors
+    /// As [`check_repeated_head`].
+    pub fn check_head_of_batch(&self) -> Result<(), Failure> {
+        self.http.as_ref().map_or(Ok(()), |http| check_repeated_head(&http.query, &http.headers))
+    }
+
     /// Returns the name as the client has written it.
     pub fn name(&self) -> &str {
         &self.name
@@ -145,7 +159,23 @@ impl From<Call> for Request {
 
 impl Request {
     fn new(content: Content) -> Self {
-        Self { content, for_sandbox: OnceLock::new() }
+        Self { content, for_sandbox: OnceLock::new(), order: None, receipt: Arc::default() }
+    }
+
+    /// Gives the request its place among those of its client.
+    #[must_use]
+    pub fn with_order(self, order: CallOrder) -> Self {
+        Self { order: Some(order), ..self }
+    }
+
+    /// Returns the place of the request among those of its client, if it has one.
+    pub fn order(&self) -> Option<&CallOrder> {
+        self.order.as_ref()
+    }
+
+    /// Returns the report of the backend, which outlives the request.
+    pub fn receipt(&self) -> &Arc<Receipt> {
+        &self.receipt
     }
 
     /// Reads a statement. `CALL name(..)` is a call.
@@ -320,6 +350,22 @@ impl HttpForm<'_> {
         out.bytes(self.body);
         out.finish()
     }
+}
+
+/// Checks the head of a request with many calls, of which the module gets a copy with each.
+///
+/// # Errors
+/// Fails if the head is too large for that.
+pub fn check_repeated_head(query: &str, headers: &[Header]) -> Result<(), Failure> {
+    let bytes: usize = headers.iter().map(|header| header.name.len() + header.value.len()).sum();
+    if query.len() + bytes <= REPEATED_HEAD_BYTES_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "the headers of a request with many calls have at most {REPEATED_HEAD_BYTES_MAX} bytes; \
+         leave out cookies and other headers that the module does not need"
+    );
+    Err(Failure::of(errors::TOO_LARGE, message))
 }
 
 /// Returns the text of a body in JSON that the host itself reads, or the reason why it is none.

@@ -3,17 +3,19 @@
 //! An answer is written with the writes of its command, so every frontend has both or neither.
 //! Later commands with a key remove old answers, because an idle cluster writes nothing. A client
 //! can also release answers itself: see `numbered`. A key with a date never runs again, even
-//! after its answer is gone: see `horizon`.
+//! after its answer is gone: see `horizon`. A command with a key can also have a place among those
+//! of its client: see `order`.
 
 mod horizon;
 mod numbered;
+mod order;
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure, errors, versioned};
 
 use super::{MachineView, keys, rows};
 use crate::types::timekeeping::Timekeeping;
-use crate::types::{IdempotencyKey, Level, Lsn, Outcome, Range, ViewError};
+use crate::types::{IdempotencyKey, Level, Lsn, OrderRole, Outcome, Range, Rejection, ViewError};
 use crate::wasm::{EntryContext, Overlay};
 
 // These limits change outcomes, so they belong to level 7.
@@ -161,11 +163,17 @@ impl MachineView {
 
 /// Returns whether an outcome of the module is the answer for good. A failure that passes is not:
 /// its client is told to try again.
-pub(super) fn is_final(may_repeat: bool, outcome: &Outcome) -> bool {
+pub(super) fn is_final(key: &IdempotencyKey, may_repeat: bool, outcome: &Outcome) -> bool {
     match outcome {
         Outcome::Applied(_) => true,
         Outcome::Refused(failure) if errors::CONFLICT.is(failure) => !may_repeat,
         Outcome::Refused(failure) => !errors::TRANSIENT.iter().any(|code| code.is(failure)),
+        // An order covers only the attempts of one client, and another may repeat this key. Keys of
+        // other forms are the user's own, and run once the module is mended.
+        Outcome::Rejected(Rejection::Aborted) => {
+            let is_dated = horizon::date_of(&key.text).is_some();
+            key.order.is_some() && is_dated && key.client_and_number().is_some()
+        }
         Outcome::Rejected(_) => false,
     }
 }
@@ -195,7 +203,8 @@ impl<'a> KeptAnswers<'a> {
         Self { layout, overlay, context, level, user_bytes_max: USER_BYTES_MAX }
     }
 
-    /// Makes room for a key of the caller. Returns the refusal if the command must not run.
+    /// Makes room for a key of the caller, and checks its order. Returns the refusal if the command
+    /// must not run.
     pub fn admit(
         &mut self,
         key: &IdempotencyKey,
@@ -212,18 +221,25 @@ impl<'a> KeptAnswers<'a> {
         };
         let dated_us = |record: &Record| time_of(record.lsn, record.time_us);
         self.release(key, |lsn, time_us| time_of(lsn, time_us) + AGE_MIN_US <= now_us)?;
-        for _ in 0..EXPIRED_STEP {
-            match self.oldest(&self.layout.key(BY_AGE, &[]))? {
-                Some(old) if dated_us(&old) + AGE_US <= clock.age_us(now_us) => {
-                    self.forget(&old)?
+
+        // The search for old rows costs more than the rest of a key. Keys with a floor leave none
+        // behind, so one search serves all that share a request.
+        let follows = key.order.as_ref().is_some_and(|order| order.role == OrderRole::Follows);
+        if !follows || key.floor.is_none() {
+            for _ in 0..EXPIRED_STEP {
+                match self.oldest(&self.layout.key(BY_AGE, &[]))? {
+                    Some(old) if dated_us(&old) + AGE_US <= clock.age_us(now_us) => {
+                        self.forget(&old)?
+                    }
+                    _ => break,
                 }
-                _ => break,
             }
+            self.forget_idle_client(None, |old| dated_us(old) + AGE_US, clock.age_us(now_us))?;
         }
-        self.forget_idle_client(None, |old| dated_us(old) + AGE_US, clock.age_us(now_us))?;
+
         for _ in 0..DISPLACED_STEP {
             if self.used_bytes(user)? < self.user_bytes_max {
-                return Ok(None);
+                return key.order.as_ref().map_or(Ok(None), |order| self.enter_order(order));
             }
             match self.oldest(&self.layout.key(BY_USER, &[&user.to_be_bytes()]))? {
                 Some(old) if dated_us(&old) + AGE_MIN_US <= now_us => self.forget(&old)?,
@@ -248,6 +264,9 @@ impl<'a> KeptAnswers<'a> {
     pub fn keep(&mut self, key: &IdempotencyKey, outcome: &Outcome) -> Result<(), ViewError> {
         let EntryContext { lsn, index, time_us, ref caller, .. } = *self.context;
         let answer = KeptAnswer { request: key.request, lsn, outcome: outcome.clone() };
+        if let Some(order) = &key.order {
+            self.pass_order(order)?;
+        }
         if let Some((client, number)) = key.floor.and(key.client_and_number()) {
             return self.keep_numbered(client, number, answer);
         }
@@ -327,7 +346,7 @@ mod tests {
             floor: Option<u64>,
             time_us: u64,
         ) -> &'static str {
-            let key = IdempotencyKey { text: key.to_owned(), request: [0; 32], floor };
+            let key = IdempotencyKey { text: key.to_owned(), request: [0; 32], floor, order: None };
             self.lsn += 1;
             let (lsn, caller) = (Lsn(self.lsn), Caller { id: user, ..Caller::NOBODY });
             let context = EntryContext { lsn, time_us, caller, ..EntryContext::default() };

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use super::awaited_replies::AwaitedReplies;
 use super::call_counts::CallCounts;
 use super::command_indexes::CommandIndexes;
 use super::keys;
@@ -72,6 +73,7 @@ pub struct Modules {
     ready: Arc<Mutex<Ready>>,
     pub traps: Traps,
     pub command_indexes: CommandIndexes,
+    pub awaited_replies: AwaitedReplies,
     pub call_counts: CallCounts,
     /// The work that the calls of modules have caused.
     pub work: Work,
@@ -103,6 +105,7 @@ impl Modules {
             ready: Arc::default(),
             traps: Traps::default(),
             command_indexes: CommandIndexes::default(),
+            awaited_replies: AwaitedReplies::default(),
             call_counts: CallCounts::default(),
             work: Work::default(),
         }

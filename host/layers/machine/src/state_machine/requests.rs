@@ -201,15 +201,16 @@ impl Client {
 /// long becomes a warning, never an error. State digests cover its words at all levels.
 pub fn kept(lsn: Lsn, outcome: &Outcome) -> Outcome {
     match outcome {
-        Outcome::Applied(reply) if reply.len() > REPLY_BYTES_KEPT_MAX => {
-            let message =
-                format!("the command was applied at LSN {lsn}, but its reply is no longer stored");
-            Outcome::Applied(
-                Reply::done().with_warning(errors::OTHER.number, message).pack().into(),
-            )
-        }
+        Outcome::Applied(reply) if reply.len() > REPLY_BYTES_KEPT_MAX => without_reply(lsn),
         other => other.clone(),
     }
+}
+
+/// Returns the outcome that stands for a command of this entry whose reply was too long.
+pub fn without_reply(lsn: Lsn) -> Outcome {
+    let message =
+        format!("the command was applied at LSN {lsn}, but its reply is no longer stored");
+    Outcome::Applied(Reply::done().with_warning(errors::OTHER.number, message).pack().into())
 }
 
 #[cfg(test)]

@@ -28,6 +28,8 @@ const PASSED_HEADERS: [&str; 2] = ["content-type", "idempotency-key"];
 pub(super) struct CallName {
     module: String,
     call: String,
+    /// The header `Quorate-Order`, which a frontend of release 0.6.0 does not allow other pages.
+    order: Option<String>,
 }
 
 /// Sends the body to a call. The answer has the service's status, and its body as a text, so the
@@ -64,11 +66,13 @@ async fn run(
     let body = receive(body, PACKET_BYTES_MAX).await?;
     let mut held = Held::none(session.memory());
     held.resize(body.len())?;
+    let mut headers = passed_headers(headers);
+    headers.extend(name.order.clone().map(|value| Header { name: "quorate-order".into(), value }));
     let request = HttpRequest {
         method: "POST".to_owned(),
         path: format!("/modules/{}/{}", name.module, percent_encode(name.call.as_bytes())),
         query: String::new(),
-        headers: passed_headers(headers),
+        headers,
         body: body.into(),
     };
     let reply = session.execute_http(request).await;
@@ -78,6 +82,7 @@ async fn run(
     let body = reply.body.concat();
     let answer = json!({
         "status": reply.status,
+        "outcome": reply.outcome(),
         "body": String::from_utf8_lossy(&body),
         "position": position,
     });

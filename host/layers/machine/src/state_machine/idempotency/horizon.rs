@@ -25,7 +25,7 @@ const DATED_PREFIX: &str = "quorate-";
 const DATE_DIGITS_MAX: usize = 12;
 
 /// Returns the date of a key, or of the client in a numbered key, in seconds since 1970.
-fn date_of(key: &str) -> Option<u64> {
+pub(super) fn date_of(key: &str) -> Option<u64> {
     let (digits, _) = key.strip_prefix(DATED_PREFIX)?.split_once('-')?;
     if digits.len() > DATE_DIGITS_MAX {
         return None;

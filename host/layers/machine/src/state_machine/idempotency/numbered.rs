@@ -62,7 +62,7 @@ fn number_in(row: &[u8]) -> u64 {
 }
 
 impl Layout {
-    fn client(&self, user: u64, client: &str) -> Bytes {
+    pub(super) fn client(&self, user: u64, client: &str) -> Bytes {
         self.key(CLIENTS, &[&user.to_be_bytes(), client.as_bytes()])
     }
 
@@ -141,7 +141,7 @@ impl KeptAnswers<'_> {
         // A request never releases its own key.
         let floor = floor.min(number);
         let mut client = match self.client(user, name)? {
-            Some(client) => self.dated_anew(client),
+            Some(client) => Client { record: self.dated_anew(client.record), ..client },
             None if self.used_bytes(user)? >= self.user_bytes_max => return Ok(()),
             None => self.new_client(name, floor)?,
         };
@@ -247,27 +247,31 @@ impl KeptAnswers<'_> {
         self.overlay.get(&row)?.map(|value| rows::unpack(&row, &value)).transpose()
     }
 
-    /// Stores the records of a new client of the caller, and counts the client's room.
     fn new_client(&mut self, name: &str, floor: u64) -> Result<Client, ViewError> {
+        Ok(Client { floor, kept_from: floor, record: self.new_record(name)? })
+    }
+
+    /// Stores the records of a new client of the caller, and counts the client's room.
+    pub(super) fn new_record(&mut self, name: &str) -> Result<Record, ViewError> {
         let EntryContext { lsn, index, time_us, ref caller, .. } = *self.context;
         let bytes = ROWS_BYTES + name.len() as u64;
         let record = Record { user: caller.id, key: name.to_owned(), lsn, index, time_us, bytes };
         self.add_records(&record);
         self.set_used_bytes(caller.id, self.used_bytes(caller.id)? + bytes);
-        Ok(Client { floor, kept_from: floor, record })
+        Ok(record)
     }
 
     /// Moves the records of a client to the present, unless they are recent. They lie in the future
     /// after a reset of the clock.
-    fn dated_anew(&mut self, client: Client) -> Client {
+    pub(super) fn dated_anew(&mut self, record: Record) -> Record {
         let EntryContext { lsn, index, time_us, .. } = *self.context;
-        if time_us.checked_sub(client.record.time_us).is_some_and(|age| age < DATING_INTERVAL_US) {
-            return client;
+        if time_us.checked_sub(record.time_us).is_some_and(|age| age < DATING_INTERVAL_US) {
+            return record;
         }
-        self.remove_records(&client.record);
-        let record = Record { lsn, index, time_us, ..client.record };
+        self.remove_records(&record);
+        let record = Record { lsn, index, time_us, ..record };
         self.add_records(&record);
-        Client { record, ..client }
+        record
     }
 
     fn add_records(&mut self, record: &Record) {

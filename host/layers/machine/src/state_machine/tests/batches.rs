@@ -126,7 +126,8 @@ fn a_call_that_finds_no_room_for_its_events_may_try_again_unless_its_own_batch_t
 fn a_key_is_used_up_unless_a_trap_has_undone_its_batch() {
     let mut cluster = cluster();
     let mut is_repeated = |text: &str, payloads: &[&str]| {
-        let key = Some(IdempotencyKey { text: text.into(), request: [0; 32], floor: None });
+        let key =
+            Some(IdempotencyKey { text: text.into(), request: [0; 32], floor: None, order: None });
         let action = Action::Batch(BatchCommand { key, ..batch(true, payloads) });
         let ended = run(&mut cluster, [action.clone(), action]);
         matches!(&ended[1], Outcome::Refused(failure) if errors::KEY_REUSED.is(failure))
