@@ -13,14 +13,12 @@ from os import PathLike
 from typing import Any
 
 from quorate import _module_errors, _module_keys
-from quorate._module_attempts import Attempts, Kind, Success
 from quorate._module_events import Event, Events
 from quorate._module_frontends import Cluster
-from quorate._module_http import Request
 from quorate._module_json import QUOTED_WIDE_DIGITS, encoded
+from quorate._module_lane import Call, Reply
 from quorate._module_session import Session, Sessions
 from quorate._module_watch import Watch
-from quorate.errors import OutcomeUnknown, QuorateError
 
 TIMEOUT_SECONDS = 30.0
 BATCH = "batch.json"
@@ -97,7 +95,7 @@ class Module:
         return other
 
     def call(self, name: str, /, **arguments: object) -> Any:  # noqa: ANN401
-        """Runs a command exactly once, or a query, and returns its result.
+        """Runs a command exactly once and after the earlier ones, or a query. Returns its result.
 
         A refusal raises a `CallError`. The end of the time limit raises `OutcomeUnknown` if a
         command may have run, and else `Unreachable`.
@@ -106,15 +104,17 @@ class Module:
 
     def call_with_position(self, name: str, /, **arguments: object) -> tuple[Any, str]:
         """Works as `call`, and also returns the position from which `events` can go on."""
-        return self._call(self._sessions.current(), _checked(name, "call"), encoded(arguments))
+        session, call = self._sessions.current(), self._call(name, arguments)
+        reply = session.call(call, self._timeout)
+        return _result(session, call, reply), reply.position
 
     def submit(self, name: str, /, **arguments: object) -> Future[Any]:
-        """Makes a `call` in the background, in no fixed order. Its time limit begins when it does.
+        """Makes a `call` in the background. Its time limit begins once it has a thread.
 
         The method blocks while too many calls are waiting.
         """
-        session, name, body = self._sessions.current(), _checked(name, "call"), encoded(arguments)
-        return session.submit(lambda: self._call(session, name, body)[0])
+        session, call = self._sessions.current(), self._call(name, arguments)
+        return session.submit(call, self._timeout, lambda reply: _result(session, call, reply))
 
     def batch(
         self, calls: Iterable[tuple[str, Mapping[str, object]]], *, atomic: bool = False
@@ -129,7 +129,8 @@ class Module:
             return []
         listed = [{"call": name, "arguments": arguments} for name, arguments in pairs]
         session = self._sessions.current()
-        body = self._send(session, BATCH, encoded({"atomic": bool(atomic), "calls": listed})).body
+        call = Call(BATCH, encoded({"atomic": bool(atomic), "calls": listed}), self._key)
+        body = session.call(call, self._timeout).body
         has_digits = QUOTED_WIDE_DIGITS.search(body)
 
         def result_of(name: str, outcome: dict[str, Any]) -> object:
@@ -158,29 +159,13 @@ class Module:
         session.decoder.description(deadline)
         return Events(session.follower(names, after), session.decoder, deadline - time.monotonic())
 
-    def _call(self, session: Session, name: str, body: bytes) -> tuple[Any, str]:
-        success = self._send(session, name, body)
-        return session.decoder.decoded(success.body, ("call", name)), success.answer.position
-
-    def _send(self, session: Session, name: str, body: bytes) -> Success:
-        deadline = time.monotonic() + self._timeout
-        description = session.decoder.description(deadline)
-        # Nothing says that a module without declared calls honours keys, so a retry is not safe.
-        if not description.has_calls and not session.decoder.renew(deadline).has_calls:
-            raise QuorateError(f"'{self.name}' declares no calls; this client needs a service")
-
+    def _call(self, name: str, arguments: Mapping[str, object]) -> Call:
         # A query gets a key too, because a hot swap can make it a command.
-        kind: Kind = "read" if name in description.queries else "command"
-        while True:
-            try:
-                with session.keys.headers(self._key) as headers:
-                    request = Request(f"/{name}", body, headers)
-                    return Attempts(session.route, request, kind, deadline).run()
-            except _module_keys.KeyExpired as refusal:
-                session.keys.pass_horizon(refusal.horizon)
-                # Only a key with which nothing can have run may be replaced.
-                if refusal.may_have_run or self._key is not None:
-                    raise OutcomeUnknown(str(refusal), key=headers["Idempotency-Key"]) from None
+        return Call(_checked(name, "call"), encoded(arguments), self._key)
+
+
+def _result(session: Session, call: Call, reply: Reply) -> Any:  # noqa: ANN401
+    return session.decoder.decoded(reply.body, ("call", call.name))
 
 
 def _checked(name: str, kind: str) -> str:

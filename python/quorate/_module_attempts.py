@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import random
 import time
 from collections.abc import Callable
@@ -10,12 +9,10 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Literal
 
-from quorate import _module_errors
-from quorate._module_errors import CallError
 from quorate._module_frontends import Credentials, Frontends
 from quorate._module_http import Answer, NoAnswer, Request
-from quorate._module_keys import KeyExpired
-from quorate.errors import OutcomeUnknown, Unreachable
+from quorate._module_verdicts import Refusal
+from quorate.errors import Unreachable
 from quorate.login import Login
 
 # A frontend that is silent for so long is left. The time doubles with each silent attempt, so that
@@ -26,10 +23,8 @@ PAUSE_SECONDS_MAX = 0.5
 # A retry with less time would hardly get its answer, and only put the outcome in doubt.
 RETRY_SECONDS_MIN = 0.05
 DESCRIPTION = Request("/openapi.json")
-# With these, a proxy says that it has not passed the request on.
-PASSING_STATUSES = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
 
-Kind = Literal["command", "read", "stream"]
+Kind = Literal["read", "stream"]
 
 
 @dataclass(frozen=True)
@@ -70,121 +65,95 @@ class Backoff:
         self._seconds = min(2 * self._seconds, PAUSE_SECONDS_MAX)
 
 
-class Attempts:
-    """The attempts of one request. Each has the same headers and the same bytes."""
+class Retries:
+    """Chooses the frontend, the time limit and the pause for each attempt until a deadline."""
 
-    def __init__(self, route: Route, request: Request, kind: Kind, deadline: float) -> None:
-        self._route, self._request, self._kind, self._deadline = route, request, kind, deadline
+    def __init__(self, route: Route, deadline: float) -> None:
+        self._route, self._deadline = route, deadline
+        self._backoff = Backoff(route.frontends.count)
         self._silence_seconds = FIRST_SILENCE_SECONDS
         if route.frontends.count > 1:
-            self._silence_seconds = min(FIRST_SILENCE_SECONDS, self._seconds_left() / 3)
-        #: True once an attempt of a command may have run.
-        self._is_in_doubt = False
+            self._silence_seconds = min(FIRST_SILENCE_SECONDS, self.seconds_left() / 3)
+        #: The frontend of the last attempt.
+        self._index = 0
         self._has_renewed = False
-        #: True if the host has just let the user through to the module.
-        self._is_admitted = False
         self._distrusted: set[int] = set()
 
-    def run(self, is_wanted: Callable[[], bool] = lambda: True) -> Success:
-        frontends = self._route.frontends
-        backoff = Backoff(frontends.count)
-        failure: Exception | None = None
-        while self._seconds_left() > 0 and is_wanted():
-            outcome = self._attempt(frontends.chosen)
-            if isinstance(outcome, Success):
-                return outcome
-            # The deadline cuts the last attempt short, and the one before has the better reason.
-            if failure is None or self._seconds_left() > 0:
-                failure = outcome
-            if len(self._distrusted) == frontends.count and not self._is_in_doubt:
-                break
-            backoff.pause(self._seconds_left())
-            if 0 < (seconds := self._seconds_left()) < RETRY_SECONDS_MIN:
-                time.sleep(seconds)
-
-        reason = failure or "the time limit had passed before the first attempt"
-        if self._is_in_doubt:
-            raise OutcomeUnknown(f"the command may have run (last failure: {reason})") from failure
-        message = f"no frontend has served the request, and nothing was changed: {reason}"
-        raise Unreachable(message) from failure
-
-    def _attempt(self, index: int) -> Success | Exception:
-        """Returns a failure after which another attempt makes sense, and raises any other."""
+    def send(
+        self, request: Callable[[], Request], login: Login, kind: Kind = "read"
+    ) -> Success | Refusal | NoAnswer:
+        """Makes one attempt. `request` is called once there is a connection for it."""
+        self._index = index = self._route.frontends.chosen
         try:
-            login = self._route.credentials.current()
-        except Exception as error:
-            # The caller must not take a failure of its function for the outcome of the command.
-            if self._is_in_doubt:
-                return error
-            raise
-
-        was_admitted, self._is_admitted = self._is_admitted, False
-        try:
-            answer, body = self._exchange(index, self._request, login)
+            port = self._route.frontends.port(index, self._patience())
+            connection = port.connect(self._patience())
+            answer = port.send(self._route.request(request(), login), self._patience(), connection)
+            is_open = kind == "stream" and answer.status == HTTPStatus.OK
+            body = b"" if is_open else answer.read(self._silence_seconds, self._deadline)
         except NoAnswer as failure:
-            self._is_in_doubt |= failure.was_sent and self._kind == "command"
             self._silence_seconds *= 2 if failure.is_silence else 1
             self._distrusted |= {index} if failure.is_distrust else set()
             self._route.frontends.leave(index)
             return failure
         if answer.status == HTTPStatus.OK:
             return Success(index, answer, body)
+        return Refusal.of(answer.status, body, answer.outcome)
 
-        refusal = _module_errors.of_answer(answer.status, body)
-        if refusal.error == "OUTCOME_UNKNOWN" and "horizon" in (members := json.loads(body)):
-            raise KeyExpired(str(refusal), members["horizon"], may_have_run=self._is_in_doubt)
-        if _may_pass(answer.status, refusal):
-            self._is_in_doubt |= _may_have_run(answer.status, refusal) and self._kind == "command"
-            self._route.frontends.leave(index)
-        elif answer.status == HTTPStatus.UNAUTHORIZED:
-            may_renew = self._route.credentials.discard(login) and not self._has_renewed
-            self._has_renewed = True
-            if not (may_renew or self._is_in_doubt):
-                raise refusal
-        elif self._is_in_doubt and refusal.error is None:
-            self._route.frontends.leave(index)
-        elif self._is_in_doubt and _may_be_of_host(answer.status) and not was_admitted:
-            self._is_admitted = self._admits(index, login)
-        else:
-            raise refusal
-        return refusal
-
-    def _admits(self, index: int, login: Login) -> bool:
-        """Returns whether the module is active and the user may use it.
-
-        Only then does the host look up the key, so only then is a refusal the command's outcome.
-        """
-        try:
-            return self._exchange(index, DESCRIPTION, login)[0].status == HTTPStatus.OK
-        except NoAnswer:
+    def goes_on_after(self, refusal: Refusal, login: Login) -> bool:
+        """Prepares another attempt. Returns false if that would be refused too."""
+        if refusal.is_transient:
+            self._route.frontends.leave(self._index)
+            return True
+        if refusal.error.status != HTTPStatus.UNAUTHORIZED:
             return False
+        may_renew = self._route.credentials.discard(login) and not self._has_renewed
+        self._has_renewed = True
+        return may_renew
 
-    def _exchange(self, index: int, request: Request, login: Login) -> tuple[Answer, bytes]:
-        port = self._route.frontends.port(index, self._patience())
-        answer = port.send(self._route.request(request, login), self._patience())
-        if self._kind == "stream" and answer.status == HTTPStatus.OK:
-            return answer, b""
-        return answer, answer.read(self._silence_seconds, self._deadline)
+    def pause(self) -> None:
+        self._backoff.pause(self.seconds_left())
+        if 0 < (seconds := self.seconds_left()) < RETRY_SECONDS_MIN:
+            time.sleep(seconds)
+
+    def distrusts_all(self) -> bool:
+        return len(self._distrusted) == self._route.frontends.count
+
+    def seconds_left(self) -> float:
+        return self._deadline - time.monotonic()
 
     def _patience(self) -> float:
         # A socket takes 0 as the order not to block.
-        return max(min(self._silence_seconds, self._seconds_left()), 0.001)
-
-    def _seconds_left(self) -> float:
-        return self._deadline - time.monotonic()
+        return max(min(self._silence_seconds, self.seconds_left()), 0.001)
 
 
-def _may_pass(status: int, refusal: CallError) -> bool:
-    is_lasting = status == HTTPStatus.NOT_IMPLEMENTED or refusal.error == "MODULE_ABORTED"
-    return status in PASSING_STATUSES or (status >= 500 and not is_lasting)
+class Attempts:
+    """The attempts of a request that changes nothing."""
+
+    def __init__(self, route: Route, request: Request, kind: Kind, deadline: float) -> None:
+        self._route, self._request, self._kind = route, request, kind
+        self._retries = Retries(route, deadline)
+
+    def run(self, is_wanted: Callable[[], bool] = lambda: True) -> Success:
+        retries = self._retries
+        failure: Exception | None = None
+        while retries.seconds_left() > 0 and is_wanted():
+            login = self._route.credentials.current()
+            answer = retries.send(lambda: self._request, login, self._kind)
+            if isinstance(answer, Success):
+                return answer
+            if isinstance(answer, Refusal) and not retries.goes_on_after(answer, login):
+                raise answer.error
+            # The deadline cuts the last attempt short, and the one before has the better reason.
+            if failure is None or retries.seconds_left() > 0:
+                failure = answer.error if isinstance(answer, Refusal) else answer
+            if retries.distrusts_all():
+                break
+            retries.pause()
+        raise unreachable(failure)
 
 
-def _may_have_run(status: int, refusal: CallError) -> bool:
-    """Only Quorate's own status 503 promises that nothing was changed; a proxy's does not."""
-    is_certain = status == HTTPStatus.SERVICE_UNAVAILABLE and refusal.error is not None
-    return status not in PASSING_STATUSES and not is_certain
-
-
-def _may_be_of_host(status: int) -> bool:
-    """A function refuses with the same statuses as the host does after a REVOKE or DEACTIVATE."""
-    return status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
+def unreachable(failure: Exception | None) -> Unreachable:
+    reason = failure or "the time limit had passed before the first attempt"
+    error = Unreachable(f"no frontend has served the request, and nothing was changed: {reason}")
+    error.__cause__ = failure
+    return error

@@ -7,8 +7,8 @@ import socket
 import ssl
 import threading
 import time
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from urllib.parse import SplitResult, unquote, urlsplit
@@ -49,6 +49,7 @@ class Answer:
     ) -> None:
         self.port, self.status = port, response.status
         self.position = response.getheader("Quorate-Position", "")
+        self.outcome = response.getheader("Quorate-Outcome")
         self._connection, self._socket, self._response = connection, sock, response
 
     def read(self, silence_seconds: float, deadline: float) -> bytes:
@@ -101,24 +102,43 @@ class Port:
         self._lock = threading.Lock()
         self._idle: list[HTTPConnection] = []
 
-    def send(self, request: Request, seconds: float) -> Answer:
+    def connect(self, seconds: float) -> HTTPConnection:
+        """Returns a connection for `send`."""
+        if connection := self._take():
+            return connection
+        connection = self._new_connection(seconds)
+        with self._closing_after_failure(connection, was_sent=False):
+            connection.connect()
+        return connection
+
+    def send(
+        self, request: Request, seconds: float, connection: HTTPConnection | None = None
+    ) -> Answer:
         """Sends a request once. It follows no redirection, so the login goes nowhere else."""
-        connection, was_sent = self._take() or self._new_connection(seconds), False
+        connection = connection or self.connect(seconds)
         target, headers = self._parts.path.rstrip("/") + request.path, dict(request.headers)
         if self._proxy and not self._tls:
             target, headers = self.url + request.path, headers | _proxy_login(self._proxy)
-        if request.body is not None:
-            headers["Content-Type"] = "application/json"
-        try:
-            if connection.sock is None:
-                connection.connect()
-            sock, was_sent = connection.sock, True
+        method, parts = "GET", None
+        if (body := request.body) is not None:
+            headers |= {"Content-Type": "application/json", "Content-Length": str(len(body))}
+            # Each part has the whole time limit, so a slow upload is no silence.
+            method = "POST"
+            parts = [body[at : at + PART_BYTES] for at in range(0, len(body), PART_BYTES)]
+        with self._closing_after_failure(connection, was_sent=True):
+            sock = connection.sock
             sock.settimeout(seconds)
-            method = "GET" if request.body is None else "POST"
             # A frontend can refuse a large body, and hang up, before it has read all of it.
             with suppress(BrokenPipeError, ConnectionResetError):
-                connection.request(method, target, request.body, headers)
+                connection.request(method, target, parts, headers)
             return Answer(self, connection, sock, connection.getresponse())
+
+    @contextmanager
+    def _closing_after_failure(
+        self, connection: HTTPConnection, *, was_sent: bool
+    ) -> Iterator[None]:
+        try:
+            yield
         except BaseException as error:
             connection.close()
             if isinstance(error, OSError | HTTPException):

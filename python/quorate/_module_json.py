@@ -28,7 +28,20 @@ Origin = tuple[Literal["call", "topic"], str]
 def encoded(value: object) -> bytes:
     """Equal arguments give equal bytes in any order, as a repeated key demands."""
     text = json.dumps(value, separators=(",", ":"), sort_keys=True, allow_nan=False, default=_text)
+    _check_names(value)
     return text.encode()
+
+
+def _check_names(value: object) -> None:
+    """Refuses a key that `json` would turn into a text, which another key may have already."""
+    if isinstance(value, dict):
+        for name, member in value.items():
+            if not isinstance(name, str):
+                raise TypeError(f"an argument has the key {name!r}; a module takes only a str")
+            _check_names(member)
+    elif isinstance(value, list | tuple):
+        for item in value:
+            _check_names(item)
 
 
 def _text(value: object) -> str:
@@ -65,6 +78,9 @@ class Decoder:
     def __init__(self, route: Route) -> None:
         self._route = route
         self._description: Description | None = None
+
+    def is_known_query(self, name: str) -> bool:
+        return self._description is not None and name in self._description.queries
 
     def description(self, deadline: float) -> Description:
         return self._description or self.renew(deadline)

@@ -5,29 +5,19 @@ They have a date, by which the cluster refuses a key that it may have forgotten.
 
 from __future__ import annotations
 
+import re
 import threading
 import time
 import uuid
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass, field
-
-from quorate.errors import OutcomeUnknown
 
 KEY_CHARS_MAX = 255
 # The time for which keys have the same date.
 SERIES_SECONDS = 3600
-
-
-class KeyExpired(Exception):
-    """The cluster has refused a key that it may have forgotten."""
-
-    def __init__(self, message: str, horizon: int, *, may_have_run: bool) -> None:
-        super().__init__(message)
-        #: The latest date of the user's keys that the cluster has forgotten.
-        self.horizon = horizon
-        #: True if an earlier attempt of this call may have run.
-        self.may_have_run = may_have_run
+# The form of the keys that a client makes. A caller learns one only from an unknown outcome.
+MADE_KEY = re.compile(r"quorate-[0-9]+-[0-9a-f-]{32,36}\.[0-9]+")
+# Maximum number of the caller's keys of which the client remembers that they may have run.
+DOUBTFUL_KEYS_MAX = 1024
 
 
 @dataclass
@@ -42,6 +32,16 @@ class Series:
     held: dict[int, None] = field(default_factory=dict)
 
 
+@dataclass(frozen=True)
+class Key:
+    text: str
+    #: None for a key that the caller has chosen. It has no floor, so the cluster keeps its answer.
+    series: Series | None = None
+    number: int = 0
+    #: True if an earlier call with this key has ended in doubt.
+    may_have_run: bool = False
+
+
 class Keys:
     """The keys of one process. Threads can share it."""
 
@@ -50,6 +50,8 @@ class Keys:
         #: Added to the clock, to bring it past the cluster's horizon.
         self._lead_seconds = 0
         self._series = Series(self._now())
+        #: The caller's keys whose last outcome was unknown, the oldest first.
+        self._doubtful: dict[str, None] = {}
 
     def _now(self) -> int:
         return int(time.time()) + self._lead_seconds
@@ -63,45 +65,42 @@ class Keys:
             if self._series.date <= horizon:
                 self._series = Series(self._now())
 
-    @contextmanager
-    def headers(self, own_key: str | None) -> Iterator[dict[str, str]]:
-        """Yields the headers for all attempts of a call. An `OutcomeUnknown` gets the key."""
-        if own_key is not None:
-            with _naming(own_key):
-                yield {"Idempotency-Key": own_key}
-            return
-
+    def take(self, own_key: str | None) -> Key:
+        """Returns the key for all attempts of a call, which must `finish` it."""
         with self._lock:
+            if own_key is not None:
+                was_sent = own_key in self._doubtful or bool(MADE_KEY.fullmatch(own_key))
+                return Key(own_key, may_have_run=was_sent)
             if self._now() >= self._series.date + SERIES_SECONDS:
                 self._series = Series(self._now())
             series = self._series
             series.last_number = number = series.last_number + 1
             series.held[number] = None
-            floor = next(iter(series.held))
-        key, is_in_doubt = f"quorate-{series.date}-{series.name}.{number}", False
-        try:
-            with _naming(key):
-                yield {"Idempotency-Key": key, "Idempotency-Floor": str(floor)}
-        except OutcomeUnknown:
-            is_in_doubt = True
-            raise
-        finally:
-            with self._lock:
-                if not is_in_doubt:
-                    del series.held[number]
-                elif series is self._series:
-                    # The caller may repeat this key, so no floor may pass it. Later calls take
-                    # another series, whose floor can rise.
-                    self._series = Series(self._now())
+            return Key(f"quorate-{series.date}-{series.name}.{number}", series, number)
 
+    def floor(self, key: Key) -> int | None:
+        with self._lock:
+            return next(iter(key.series.held)) if key.series else None
 
-@contextmanager
-def _naming(key: str) -> Iterator[None]:
-    try:
-        yield
-    except OutcomeUnknown as error:
-        message = f"{error.message}; to find out, repeat the call with with_options(key={key!r})"
-        raise OutcomeUnknown(message, key=key) from error.__cause__
+    def headers(self, key: Key) -> dict[str, str]:
+        floor = self.floor(key)
+        headers = {"Idempotency-Key": key.text}
+        return headers if floor is None else headers | {"Idempotency-Floor": str(floor)}
+
+    def finish(self, key: Key, *, is_outcome_known: bool) -> None:
+        with self._lock:
+            if key.series is None:
+                self._doubtful.pop(key.text, None)
+                if not is_outcome_known:
+                    self._doubtful[key.text] = None
+                if len(self._doubtful) > DOUBTFUL_KEYS_MAX:
+                    del self._doubtful[next(iter(self._doubtful))]
+            elif is_outcome_known:
+                del key.series.held[key.number]
+            elif key.series is self._series:
+                # The caller may repeat this key, so no floor may pass it. Later calls take another
+                # series, whose floor can rise.
+                self._series = Series(self._now())
 
 
 def check(key: str) -> None:

@@ -1,194 +1,179 @@
-// Sends a call until it has an answer, with one key and one body for all attempts.
+// The calls of a client: commands take one lane, and each query a lane of its own.
 
-import { describe, hasStatus, KeyExpired, OutcomeUnknown, Refused, Unavailable } from "./errors.js";
-import { attemptMs, exchange, isTransient, NotSent, Silence } from "./frontends.js";
-import { Keys, ownKey } from "./keys.js";
+import { describe, OutcomeUnknown, Unavailable } from "./errors.js";
+import { Keys } from "./keys.js";
+import { Lane } from "./lane.js";
 
 /** @import { Frontends } from "./frontends.js" */
 /** @import { Key } from "./keys.js" */
+/** @import { Success } from "./lane.js" */
 /** @import { Scope } from "./scope.js" */
 
-/** Maximum number of calls in flight. Each takes a connection, so further ones wait their turn. */
-const IN_FLIGHT_MAX = 64;
+/** Maximum number of queries in flight. Each takes a connection, so further ones wait. */
+const QUERIES_MAX = 64;
 
 /**
  * @typedef {object} Call
  * @property {string} path
- * @property {string} body
+ * @property {string | undefined} body is missing in the request for the module's description
  * @property {string | undefined} idempotencyKey
  * @property {number} timeoutMs
  * @property {number} attemptTimeoutMs
  *
- * @typedef {object} History the knowledge that the attempts of a call have brought
- * @property {boolean} mayHaveRun
- * @property {unknown} [failure] that of the last attempt
+ * @typedef {{paths: Record<string, {post?: {parameters: unknown[]}}>}} Description
  */
 
-/**
- * Returns whether an attempt has certainly changed nothing.
- * @param {unknown} failure
- */
-function hasNotRun(failure) {
-  if (!(failure instanceof Refused)) return failure instanceof NotSent;
-  // A proxy may also send status 503 after it has passed the request on.
-  return !isTransient(failure) || hasStatus(failure, 429) || isBusy(failure);
+/** A call until its end, with the knowledge that its attempts have brought. */
+export class PendingCall {
+  /** @type {Lane | undefined} */
+  lane;
+  /** @type {Key | undefined} */
+  key;
+  mayHaveRun = false;
+  hasRenewed = false;
+  failures = 0;
+  silences = 0;
+  /** @type {unknown} */
+  lastFailure;
+  #hasEnded = false;
+  /** @type {(success: Success) => void} */
+  #resolve = () => {};
+  /** @type {(error: unknown) => void} */
+  #reject = () => {};
+  /** @type {Promise<Success>} */
+  answer = new Promise((resolve, reject) => {
+    [this.#resolve, this.#reject] = [resolve, reject];
+  });
+
+  /**
+   * @param {Scope} scope ends with the call
+   * @param {Call} call
+   */
+  constructor(scope, { path, body, idempotencyKey, timeoutMs, attemptTimeoutMs }) {
+    this.scope = scope;
+    this.path = path;
+    this.body = body;
+    this.idempotencyKey = idempotencyKey;
+    this.attemptTimeoutMs = attemptTimeoutMs;
+    scope.limit(timeoutMs, () => {
+      const cause = this.lastFailure;
+      const last = cause === undefined ? "" : `; last: ${describe(cause)}`;
+      return new Unavailable(`no answer within ${timeoutMs} ms${last}`, { cause });
+    });
+    scope.onAbort((reason) => this.fail(reason));
+  }
+
+  /** @param {Success} success */
+  succeed(success) {
+    this.mayHaveRun = false;
+    this.#end();
+    this.#resolve(success);
+  }
+
+  /** @param {unknown} error */
+  fail(error) {
+    if (this.#hasEnded) return;
+    this.#end();
+    this.#reject(this.key && this.mayHaveRun ? new OutcomeUnknown(this.key.text, error) : error);
+  }
+
+  #end() {
+    this.#hasEnded = true;
+    if (this.lane?.remove(this)) this.mayHaveRun = true;
+    this.key?.finish(!this.mayHaveRun);
+    this.scope.abort();
+  }
 }
-
-/** @param {Refused} failure */
-const isBusy = (failure) => failure.status === 503 && failure.code !== undefined;
-
-/**
- * Returns whether a final refusal also holds for earlier attempts. The cluster repeats a key's
- * first answer, but a proxy, the login and the search for the module come before that.
- * @param {unknown} failure
- * @param {boolean} isAdmitted true if the user has just been seen to reach the module
- */
-function coversEarlierAttempts(failure, isAdmitted) {
-  if (!(failure instanceof Refused) || failure.code === undefined) return false;
-  return hasStatus(failure, 403, 404) ? isAdmitted : !hasStatus(failure, 401);
-}
-
-/**
- * Returns whether the user reaches the module. If so, a status 403 or 404 is the module's own.
- * @param {Scope} scope
- * @param {string} base
- * @param {string} token
- * @param {number} limitMs
- */
-const reachesModule = (scope, base, token, limitMs) =>
-  exchange(scope, base, token, { path: "openapi.json" }, limitMs).then(
-    () => true,
-    () => false,
-  );
 
 export class Calls {
+  #root;
   #frontends;
   #keys = new Keys();
-  #inFlight = 0;
-  /** @type {Set<() => void>} starts each call that waits its turn, the oldest first */
+  #commands;
+  /** @type {Map<string, boolean>} tells of each known name whether it is a query */
+  #kinds = new Map();
+  #isDescribing = false;
+  #queriesInFlight = 0;
+  /** @type {Set<() => void>} starts each query that waits its turn, the oldest first */
   #waiting = new Set();
 
-  /** @param {Frontends} frontends */
-  constructor(frontends) {
+  /**
+   * @param {Scope} root
+   * @param {Frontends} frontends
+   */
+  constructor(root, frontends) {
+    this.#root = root;
     this.#frontends = frontends;
+    this.#commands = new Lane(frontends, this.#keys, true);
   }
 
   /**
    * @param {Scope} scope ends with the call
    * @param {Call} call
    */
-  async send(scope, call) {
-    /** @type {History} */
-    const history = { mayHaveRun: false };
-    /** @type {Key | undefined} */
-    let key;
-    scope.limit(call.timeoutMs, () => {
-      const last = history.failure === undefined ? "" : `; last: ${describe(history.failure)}`;
-      const message = `no answer within ${call.timeoutMs} ms${last}`;
-      return new Unavailable(message, { cause: history.failure });
-    });
-    try {
-      key = call.idempotencyKey === undefined ? undefined : ownKey(call.idempotencyKey);
-      await this.#takeTurn(scope);
-      for (;;) {
-        key ??= this.#keys.take();
-        try {
-          return await this.#repeat(scope, call, key, history);
-        } catch (error) {
-          // Only a key with which nothing can have run may be replaced.
-          if (!(error instanceof KeyExpired) || history.mayHaveRun) throw error;
-          key.finish(true);
-          key = undefined;
-        }
-      }
-    } catch (error) {
-      throw key && history.mayHaveRun ? new OutcomeUnknown(key.text, error) : error;
-    } finally {
-      key?.finish(!history.mayHaveRun);
-      scope.abort();
+  send(scope, call) {
+    const pending = new PendingCall(scope, call);
+    if (scope.signal.aborted) return pending.answer;
+    if (call.idempotencyKey !== undefined) {
+      const key = this.#keys.own(call.idempotencyKey);
+      [pending.key, pending.mayHaveRun] = [key, key.mayHaveRun];
+    }
+
+    if (this.#kinds.get(call.path)) {
+      this.#sendQuery(pending);
+      return pending.answer;
+    }
+    // The kind of a call matters only if one would wait for another.
+    const [first] = this.#commands.calls;
+    this.#commands.add(pending);
+    if (first && !(this.#kinds.has(first.path) && this.#kinds.has(call.path))) this.#describe(call);
+    return pending.answer;
+  }
+
+  /**
+   * Asks the module for its queries, and takes these out of the lane of the commands.
+   * @param {Call} cause lends its time limits
+   */
+  async #describe(cause) {
+    if (this.#isDescribing) return;
+    this.#isDescribing = true;
+    const request = { ...cause, path: "openapi.json", body: undefined, idempotencyKey: undefined };
+    const pending = new PendingCall(this.#root.child(), request);
+    if (!pending.scope.signal.aborted) new Lane(this.#frontends, this.#keys, false).add(pending);
+    // The calls meet the same failure themselves, and the next one that waits asks again.
+    const answer = await pending.answer.catch(() => undefined);
+    this.#isDescribing = false;
+    if (!answer) return;
+
+    // Only a command has a parameter, which is its key.
+    const paths = Object.entries(/** @type {Description} */ (answer.result)?.paths ?? {});
+    this.#kinds = new Map(paths.map(([at, it]) => [at.slice(1), it.post?.parameters.length === 0]));
+    for (const call of [...this.#commands.calls]) {
+      if (!this.#kinds.has(call.path)) this.#kinds.set(call.path, false);
+      if (!this.#kinds.get(call.path)) continue;
+      this.#commands.remove(call);
+      this.#sendQuery(call);
     }
   }
 
   /**
-   * Waits for a place among the calls in flight, and keeps it as long as the scope lasts.
-   * @param {Scope} scope
-   * @returns {Promise<void>}
+   * Sends a query once it has a place among those in flight.
+   * @param {PendingCall} query
    */
-  #takeTurn(scope) {
-    return new Promise((resolve, reject) => {
-      scope.signal.throwIfAborted();
-      const start = () => {
-        this.#inFlight += 1;
-        resolve();
-      };
-      if (this.#inFlight < IN_FLIGHT_MAX) start();
-      else this.#waiting.add(start);
+  #sendQuery(query) {
+    const start = () => {
+      this.#queriesInFlight += 1;
+      new Lane(this.#frontends, this.#keys, false).add(query);
+    };
+    query.lane = undefined;
+    if (this.#queriesInFlight < QUERIES_MAX) start();
+    else this.#waiting.add(start);
 
-      scope.onAbort((reason) => {
-        if (this.#waiting.delete(start)) return reject(reason);
-        this.#inFlight -= 1;
-        const [next] = this.#waiting;
-        if (next && this.#waiting.delete(next)) next();
-      });
+    query.scope.onAbort(() => {
+      if (this.#waiting.delete(start)) return;
+      this.#queriesInFlight -= 1;
+      const [next] = this.#waiting;
+      if (next && this.#waiting.delete(next)) next();
     });
-  }
-
-  /**
-   * @param {Scope} scope
-   * @param {Call} call
-   * @param {Key} key
-   * @param {History} history
-   */
-  async #repeat(scope, { path, body, idempotencyKey, attemptTimeoutMs }, key, history) {
-    const frontends = this.#frontends;
-    let silences = 0;
-    let isAdmitted = false;
-    let mayRenew = frontends.login.isRenewable;
-    for (let failures = 0; ; failures++) {
-      await frontends.pause(scope, failures);
-      const login = frontends.login.token();
-      let token;
-      try {
-        token = await scope.race(login);
-      } catch (error) {
-        if (scope.signal.aborted || !history.mayHaveRun) throw error;
-        history.failure = error;
-        continue;
-      }
-
-      const base = frontends.current;
-      const request = { path, body, headers: key.headers() };
-      const limitMs = attemptMs(attemptTimeoutMs, silences);
-      scope.signal.throwIfAborted();
-      try {
-        const answer = await exchange(scope, base, token, request, limitMs);
-        history.mayHaveRun = false;
-        return answer;
-      } catch (failure) {
-        if (failure instanceof KeyExpired) {
-          // The caller may have sent its own key before.
-          history.mayHaveRun ||= idempotencyKey !== undefined;
-          this.#keys.passHorizon(failure.horizon);
-          throw failure;
-        }
-        history.mayHaveRun ||= !hasNotRun(failure);
-        scope.signal.throwIfAborted();
-        history.failure = failure;
-        if (failure instanceof Silence) silences += 1;
-        if (hasStatus(failure, 401)) frontends.login.forget(login);
-
-        if (isTransient(failure)) {
-          frontends.leave(base, failure);
-        } else if (hasStatus(failure, 401) && mayRenew) {
-          mayRenew = false;
-        } else if (!history.mayHaveRun || coversEarlierAttempts(failure, isAdmitted)) {
-          history.mayHaveRun = false;
-          throw failure;
-        }
-        // Otherwise only a later attempt can tell what an earlier one has done.
-        isAdmitted =
-          hasStatus(failure, 403, 404) && (await reachesModule(scope, base, token, limitMs));
-      }
-    }
   }
 }

@@ -4,6 +4,8 @@ import { Calls } from "./calls.js";
 import { QuorateError, Refused } from "./errors.js";
 import { followEvents } from "./events.js";
 import { Frontends } from "./frontends.js";
+import { toJson } from "./json.js";
+import { checkKey } from "./keys.js";
 import { Login } from "./login.js";
 import { RootScope } from "./scope.js";
 import { Reconnector } from "./streams.js";
@@ -16,13 +18,6 @@ import { Watches } from "./watches.js";
 const [TIMEOUT_MS, ATTEMPT_TIMEOUT_MS] = [30_000, 3000];
 /** By default, a frontend that hangs gets at most this share of a call's time. */
 const ATTEMPT_SHARE = 1 / 3;
-
-/**
- * The cluster takes the digits of a wide integer as a string.
- * @param {unknown} value
- */
-const toJson = (value) =>
-  JSON.stringify(value, (_, part) => (typeof part === "bigint" ? String(part) : part));
 
 /**
  * @param {string} option
@@ -72,7 +67,7 @@ export class Client {
     const login = new Login(token ?? "");
     const needsPrivacy = Boolean(token) && insecure !== true;
     this.#frontends = new Frontends(list, checkedName("module", module), login, needsPrivacy);
-    this.#calls = new Calls(this.#frontends);
+    this.#calls = new Calls(this.#root, this.#frontends);
     const firstMs = this.#firstAttemptMs(this.#timeoutMs);
     this.#watches = new Watches(this.#root, this.#frontends, firstMs, onConnectionChange);
   }
@@ -152,6 +147,7 @@ export class Client {
    */
   #send(path, body, { timeoutMs = this.#timeoutMs, signal, idempotencyKey }) {
     const attemptTimeoutMs = this.#firstAttemptMs(checkedMs("timeoutMs", timeoutMs));
+    if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     const call = { path, body, idempotencyKey, timeoutMs, attemptTimeoutMs };
     return this.#calls.send(this.#root.childUntil(signal), call);
   }

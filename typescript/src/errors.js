@@ -15,20 +15,31 @@ export class QuorateError extends Error {
  * @property {number} [code]
  * @property {number} [status]
  * @property {number} [position] that of the failed call in an atomic batch
+ * @property {string | undefined} [outcome] the frontend's verdict, from a header
  * @property {number} [horizon] the latest date of the keys that the cluster has forgotten
  */
 
 export class Refused extends QuorateError {
   /** @override */
   name = "Refused";
+  #outcome;
 
   /** @param {Failure} failure */
-  constructor({ message, error, code, status, position }) {
+  constructor({ message, error, code, status, position, outcome }) {
     super(message);
     this.error = error;
     this.code = code;
     this.status = status;
     this.index = position;
+    this.#outcome = outcome;
+  }
+
+  /**
+   * Returns the verdict that the frontend has stated, which is no concern of users.
+   * @param {Refused} refusal
+   */
+  static outcomeOf(refusal) {
+    return refusal.#outcome;
   }
 }
 
@@ -66,6 +77,8 @@ export class OutcomeUnknown extends QuorateError {
 export class NoAnswer extends QuorateError {
   /** @override */
   name = "NoAnswer";
+  /** False if the request has surely not left this machine. */
+  wasSent = true;
 }
 
 /** @param {unknown} error */
@@ -82,8 +95,9 @@ export const hasStatus = (error, ...statuses) =>
  * Returns the error in an answer whose status is not 200.
  * @param {number} status
  * @param {string} body
+ * @param {string | undefined} outcome
  */
-export function refusalIn(status, body) {
+export function refusalIn(status, body, outcome) {
   /** @type {Partial<Failure> | null} */
   let failure = null;
   try {
@@ -93,11 +107,11 @@ export function refusalIn(status, body) {
   }
   if (typeof failure?.code === "number" && typeof failure.error === "string") {
     const { horizon } = failure;
-    const known = { ...failure, message: String(failure.message), status };
+    const known = { ...failure, message: String(failure.message), status, outcome };
     return typeof horizon === "number" ? new KeyExpired({ ...known, horizon }) : new Refused(known);
   }
   const quoted = body.startsWith("<") ? "" : body.trim().slice(0, QUOTED_CHARS_MAX);
-  return new Refused({ message: `status ${status}${quoted && `: ${quoted}`}`, status });
+  return new Refused({ message: `status ${status}${quoted && `: ${quoted}`}`, status, outcome });
 }
 
 /**

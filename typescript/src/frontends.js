@@ -1,6 +1,6 @@
 // The frontends of a cluster: which one is in use, and how one request is sent to it.
 
-import { describe, hasStatus, NoAnswer, Refused, refusalIn } from "./errors.js";
+import { describe, NoAnswer, Refused, refusalIn } from "./errors.js";
 
 /** @import { Login } from "./login.js" */
 /** @import { Scope } from "./scope.js" */
@@ -9,25 +9,13 @@ import { describe, hasStatus, NoAnswer, Refused, refusalIn } from "./errors.js";
 const [PAUSE_MS_MIN, PAUSE_MS_MAX] = [20, 1000];
 /** The time limit of an attempt stops doubling here, in milliseconds. */
 const ATTEMPT_MS_MAX = 60_000;
-/** The codes of Node.js for a connection that was never made. A browser does not tell. */
-const NOT_CONNECTED = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
+/** The reasons of Node.js for a connection that was never made. A browser does not tell. */
+const NOT_CONNECTED = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "bad port"];
 /** The hosts that mean this machine, as `URL` writes them. */
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 
 /** The time limit of an attempt has passed. */
 export class Silence extends NoAnswer {}
-/** The request has not left this machine. */
-export class NotSent extends NoAnswer {}
-
-/**
- * Returns whether another attempt can end otherwise.
- * @param {unknown} error
- */
-export function isTransient(error) {
-  if (!(error instanceof Refused)) return true;
-  if (error.error === "MODULE_ABORTED" || error.status === 501) return false;
-  return hasStatus(error, 408, 429) || (error.status ?? 0) >= 500;
-}
 
 /**
  * @param {string} url
@@ -65,7 +53,7 @@ function refuseExposed(base) {
 /**
  * @typedef {object} Outgoing
  * @property {string} path within the module
- * @property {string} [body] makes the request a POST
+ * @property {string | undefined} [body] makes the request a POST
  * @property {Record<string, string>} [headers]
  */
 
@@ -99,12 +87,13 @@ export class Frontends {
    */
   leave(base, failure) {
     if (this.current === base) this.#at = (this.#at + 1) % this.#bases.length;
-    if (!(failure instanceof Silence)) return;
+    // A single URL may be that of a proxy, whose streams lead to other frontends than this request.
+    if (!(failure instanceof Silence) || this.#bases.length === 1) return;
     for (const listener of this.#silenceListeners) listener(base);
   }
 
   /**
-   * Tells of each frontend that hangs, as long as a scope lasts.
+   * Tells of each frontend that hangs and is left for another, as long as a scope lasts.
    * @param {Scope} scope
    * @param {(base: string) => void} listener
    */
@@ -153,10 +142,32 @@ export function limitSilence(scope, base, ms) {
  */
 export function networkFailure(scope, base, error) {
   if (scope.signal.aborted) return scope.signal.reason;
-  const { cause } = /** @type {{cause?: {code?: string}}} */ (error);
-  const Kind = NOT_CONNECTED.includes(cause?.code ?? "") ? NotSent : NoAnswer;
-  return new Kind(`${base} did not answer: ${cause?.code ?? describe(error)}`, { cause: error });
+  const { cause } = /** @type {{cause?: {code?: string, message?: string}}} */ (error);
+  const reason = cause?.code ?? cause?.message ?? describe(error);
+  const failure = new NoAnswer(`${base} did not answer: ${reason}`, { cause: error });
+  failure.wasSent = !NOT_CONNECTED.includes(reason);
+  return failure;
 }
+
+/**
+ * Reads the body of an answer. Each part of it renews the time limit.
+ * @param {Scope} scope
+ * @param {string} base
+ * @param {Response} answer
+ * @param {number} limitMs
+ */
+async function readText(scope, base, answer, limitMs) {
+  const [reader, decoder] = [answer.body?.getReader(), new TextDecoder()];
+  for (let text = ""; ;) {
+    limitSilence(scope, base, limitMs);
+    const chunk = await reader?.read();
+    if (!chunk?.value) return text + decoder.decode();
+    text += decoder.decode(chunk.value, { stream: true });
+  }
+}
+
+/** @param {Response} answer */
+const outcomeOf = (answer) => answer.headers.get("Quorate-Outcome") ?? undefined;
 
 /**
  * Sends a request once, and returns an answer with status 200 whose body has not been read.
@@ -164,8 +175,10 @@ export function networkFailure(scope, base, error) {
  * @param {string} base
  * @param {string} token
  * @param {Outgoing} request
+ * @param {number} limitMs the time for which the frontend may be silent
  */
-export async function open(scope, base, token, { path, body, headers }) {
+export async function open(scope, base, token, { path, body, headers }, limitMs) {
+  limitSilence(scope, base, limitMs);
   try {
     const answer = await fetch(base + path, {
       method: body === undefined ? "GET" : "POST",
@@ -181,7 +194,7 @@ export async function open(scope, base, token, { path, body, headers }) {
       signal: scope.signal,
     });
     if (answer.status === 200) return answer;
-    throw refusalIn(answer.status, await answer.text());
+    throw refusalIn(answer.status, await readText(scope, base, answer, limitMs), outcomeOf(answer));
   } catch (error) {
     throw error instanceof Refused ? error : networkFailure(scope, base, error);
   }
@@ -194,17 +207,19 @@ export async function open(scope, base, token, { path, body, headers }) {
  * @param {string} token
  * @param {Outgoing} request
  * @param {number} limitMs
- * @returns {Promise<{result: unknown, position: string | undefined}>}
+ * @returns {Promise<{result: unknown, position: string | undefined, outcome: string | undefined}>}
  */
 export async function exchange(within, base, token, request, limitMs) {
   const scope = within.child();
-  limitSilence(scope, base, limitMs);
   try {
-    const answer = await open(scope, base, token, request);
-    const result = await answer.json().catch((error) => {
-      throw networkFailure(scope, base, error);
-    });
-    return { result, position: answer.headers.get("Quorate-Position") ?? undefined };
+    const answer = await open(scope, base, token, request, limitMs);
+    const result = await readText(scope, base, answer, limitMs)
+      .then(JSON.parse)
+      .catch((error) => {
+        throw networkFailure(scope, base, error);
+      });
+    const position = answer.headers.get("Quorate-Position") ?? undefined;
+    return { result, position, outcome: outcomeOf(answer) };
   } finally {
     scope.abort();
   }

@@ -105,7 +105,7 @@ export type LiveEvent<M extends ModuleTypes, Topic extends TopicName<M> = TopicN
 }[Topic];
 
 export interface Client<M extends ModuleTypes = UntypedModule> {
-  /** Runs a command exactly once, or a query. */
+  /** Runs a command exactly once, after the earlier commands of this client, or a query at once. */
   call<Name extends CallName<M>>(
     name: Name,
     ...rest: CallParameters<ArgumentsOf<M, Name>>
@@ -151,7 +151,7 @@ export function connect<M extends ModuleTypes = UntypedModule>(options: ConnectO
 /** The base of the client's errors. */
 export class QuorateError extends Error {}
 
-/** The cluster or the module has answered with an error. Nothing was changed. */
+/** The cluster or the module has answered with an error. No attempt has run, and none can. */
 export class Refused extends QuorateError {
   private constructor();
   /** The name in the table of errors, such as `DUPLICATE`. A proxy's answer has none. */
@@ -167,7 +167,7 @@ export class Refused extends QuorateError {
 /** The time limit has passed, and nothing was changed. `cause` is the last failure. */
 export class Unavailable extends QuorateError {}
 
-/** The time limit has passed or the call was aborted, and a command may have taken effect. */
+/** No final answer has come, and a command may have taken effect. */
 export class OutcomeUnknown extends QuorateError {
   private constructor();
   /** Repeat the call with this `idempotencyKey`: it then takes effect once in all. */

@@ -1,15 +1,9 @@
 // Opens streams of events, and decides after each failure whether and where to open the next.
 
 import { hasStatus, NoAnswer, Refused } from "./errors.js";
-import {
-  attemptMs,
-  isTransient,
-  limitSilence,
-  networkFailure,
-  open,
-  Silence,
-} from "./frontends.js";
+import { attemptMs, limitSilence, networkFailure, open, Silence } from "./frontends.js";
 import { EventParser } from "./server-events.js";
+import { isTransient } from "./verdicts.js";
 
 /** @import { Frontends, Outgoing } from "./frontends.js" */
 /** @import { Scope } from "./scope.js" */
@@ -62,8 +56,7 @@ export class Reconnector {
       const token = await scope.race(this.#login);
       const base = this.#frontends.current;
       this.base = base;
-      limitSilence(scope, base, this.limitMs);
-      const reader = (await open(scope, base, token, request)).body?.getReader();
+      const reader = (await open(scope, base, token, request, this.limitMs)).body?.getReader();
       this.#leaveIfSilent(scope, base);
 
       for (const parser = new EventParser(); ;) {
