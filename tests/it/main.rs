@@ -19,6 +19,7 @@ mod bench_transfers;
 mod beside;
 mod budgets;
 mod call_metrics;
+mod call_order;
 mod catalog;
 mod catalog_limits;
 mod causes;
