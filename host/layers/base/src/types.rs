@@ -58,7 +58,7 @@ pub use external::{
     ExternalCommand, ExternalUser, Group, Integration, Properties, PublicKey, Published,
 };
 pub use frontend::{Frontend, FrontendKind, Ports};
-pub use idempotency::{IdempotencyKey, KeyedCommand};
+pub use idempotency::{CallOrder, IdempotencyKey, KeyedCommand, OrderRole};
 pub use ids::{
     ClusterId, ConnectionId, Generation, Lsn, ModuleDigest, NodeId, RequestId, StateDigest,
 };

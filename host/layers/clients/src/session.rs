@@ -80,7 +80,7 @@ pub use backups::{BackupHold, BackupStatus, privileges_to_save};
 use diagnostics::Diagnostics;
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
-pub use http::{HttpCounted, HttpReply};
+pub use http::{HttpCounted, HttpReply, Receipt, Verdict};
 use identity::Identity;
 pub use kept::{keep, keep_with};
 pub use line_queue::LineQueue;
@@ -94,7 +94,7 @@ pub(crate) use prepared::unknown as unknown_statement;
 use quorate_sql::AliasedCatalog;
 use quorate_wire::{Failure, Place, SessionChange, Value, errors};
 pub use relations::relations;
-pub use request::{Call, Request, SentKey, json_text};
+pub use request::{Call, Request, SentKey, check_repeated_head, json_text};
 use running::Running;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,

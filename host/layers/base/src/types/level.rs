@@ -120,6 +120,8 @@ pub enum Feature {
     PaidTraps,
     /// The state keeps the latest date of the idempotency keys that it has forgotten.
     KeyHorizons,
+    /// The commands of one client take effect in the order of their calls.
+    CallOrder,
     /// A version that widens access, or whose effect on stored rows is unknown, needs the token.
     CautiousSwaps,
     /// During a pause, a job or a scheduled activation waits if only the leap has made it due.
@@ -158,6 +160,7 @@ impl Feature {
             | Self::NarrowPrivileges
             | Self::KeyHorizons
             | Self::BoundedEntries
+            | Self::CallOrder
             | Self::CautiousSwaps
             | Self::JobsWaitAfterLeap => Level::TENTH,
         }

@@ -26,6 +26,7 @@ impl Needs {
     pub(crate) fn of_api(api: &Api) -> Self {
         let (level, release, interface) = match api.layout.as_ref().map(|it| &it.extension) {
             _ if api.has_policies() => (Level::TENTH, "0.7.0", "a policy of a table or queue"),
+            _ if api.own_paths.is_some() => (Level::TENTH, "0.7.0", "a list of its own paths"),
             None => (Level::SEVENTH, "0.4.0", "an interface for applications"),
             Some(None) => (Level::EIGHTH, "0.5.0", "the layout of its store"),
             Some(Some(_)) => (Level::NINTH, "0.6.0", "the layout of its jobs, migrations or types"),

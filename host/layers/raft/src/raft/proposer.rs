@@ -134,11 +134,12 @@ impl Proposer {
         deadline: Instant,
     ) -> Result<(Lsn, Outcome), ProposeError> {
         let never = std::future::pending();
-        self.propose_or_give_up(caller, action, Room::Takes, deadline, never).await
+        self.propose_or_give_up(caller, action, Room::Takes, deadline, never, drop).await
     }
 
     /// Works as [`propose`](Self::propose). When `give_up` ends, it fails with
-    /// [`NoLeader`](ProposeError::NoLeader), unless the command may have been sent.
+    /// [`NoLeader`](ProposeError::NoLeader), unless the command may have been sent. `on_open` gets
+    /// each request id before the command is sent with it.
     pub async fn propose_or_give_up(
         &self,
         caller: &Caller,
@@ -146,11 +147,13 @@ impl Proposer {
         room: Room,
         deadline: Instant,
         give_up: impl Future<Output = ()>,
+        mut on_open: impl FnMut(RequestId),
     ) -> Result<(Lsn, Outcome), ProposeError> {
         let mut class = ProposalClass::of(&action, true);
         let frees_room = !class.is_of_module() || room != Room::Takes;
         let mut give_up = pin!(give_up.fuse());
         let mut request = Request::open(&self.shared);
+        on_open(request.id);
         let mut command = request.command(caller, &action);
         if command.len() > ENTRY_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes: command.len() });
@@ -184,6 +187,7 @@ impl Proposer {
                     // too many outcomes of later requests, so it needs a new number.
                     (_, Outcome::Rejected(Rejection::Stale)) => {
                         request = Request::open(&self.shared);
+                        on_open(request.id);
                         command = request.command(caller, &action);
                     }
                     // Each entry runs at least one command, and this one goes ahead of newer ones.
@@ -429,7 +433,8 @@ mod tests {
                 action,
                 Room::Takes,
                 later(),
-                is_cut_off.map(drop)
+                is_cut_off.map(drop),
+                drop
             ));
             assert_eq!(waiting.as_mut().now_or_never(), None);
             let _sent = is_sent.then(|| queue.pack(Origin::Here).unwrap());

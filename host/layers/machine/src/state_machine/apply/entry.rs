@@ -224,6 +224,7 @@ impl Run<'_> {
             Err(refusal) => Ended::unrun(Outcome::Refused(refusal)),
         };
         self.requests.remember(request, lsn, &ended.outcome);
+        self.machine.shared.modules.awaited_replies.note(request, &ended.outcome);
         Ok((lsn, ended))
     }
 
@@ -302,8 +303,8 @@ impl Run<'_> {
         let is_batch = matches!(action, Action::Batch(_));
         let results = if is_batch { BatchResults::of_outcome(&ended.outcome) } else { None };
         let is_answered = match results {
-            Some(BatchResults::Undone { outcome, .. }) => is_final(may_repeat, &outcome),
-            _ => is_final(may_repeat, &ended.outcome),
+            Some(BatchResults::Undone { outcome, .. }) => is_final(key, may_repeat, &outcome),
+            _ => is_final(key, may_repeat, &ended.outcome),
         };
         if ended.author == Author::Module && is_answered {
             let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context, level);
