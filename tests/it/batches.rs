@@ -49,9 +49,13 @@ fn each_call_has_its_own_result_and_events_and_an_atomic_batch_has_all_or_none()
     let reserved = [(); 4].map(|()| events.next().expect("it is sent").data["seat"].clone());
     assert_eq!(reserved, [1, 2, 4, 5].map(Value::from));
 
-    let too_many = json!({"calls": vec![reservation(9); 1001]});
+    for count in [1001, 1003] {
+        let refused = client.call("batch.json", &json!({"calls": vec![reservation(9); count]}));
+        assert_eq!(refused.error(), (413, "TOO_LARGE"));
+        assert!(refused.body.to_string().contains("at most 1000 calls"), "{refused:?}");
+    }
     let misspelt = json!({"atomc": true, "calls": [reservation(9)]});
-    for body in [json!({"calls": []}), json!([reservation(9)]), too_many, misspelt] {
+    for body in [json!({"calls": []}), json!([reservation(9)]), misspelt] {
         assert_eq!(client.call("batch.json", &body).error(), (400, "INVALID_ARGUMENT"));
     }
     let read = keyed.ask("GET", "batch.json", "");

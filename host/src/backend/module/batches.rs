@@ -8,7 +8,7 @@ use std::fmt;
 use bytes::Bytes;
 use quorate_wire::api::failure_json;
 use quorate_wire::{Body, BodyPart, Codec, Failure, HttpAnswer, Reply, errors};
-use serde::de::{self, SeqAccess, Visitor};
+use serde::de::{self, IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use tokio::task::coop::consume_budget;
@@ -40,7 +40,7 @@ struct BatchBody<'a> {
     calls: Vec<CallBody<'a>>,
 }
 
-/// Reads a list of calls, and stops at the first one too many. A body of many short calls would
+/// Reads a list of calls, and keeps only the first one too many. A body of many short calls would
 /// otherwise take several times its own memory.
 fn limited_calls<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<CallBody<'de>>, D::Error> {
     struct CallList;
@@ -59,9 +59,10 @@ fn limited_calls<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<CallBody<'de
             {
                 calls.push(call);
             }
-            if !(1..=BATCH_CALLS_MAX).contains(&calls.len()) {
+            if calls.is_empty() {
                 return Err(de::Error::custom(format!("send 1 to {BATCH_CALLS_MAX} calls")));
             }
+            while calls.len() > BATCH_CALLS_MAX && items.next_element::<IgnoredAny>()?.is_some() {}
             Ok(calls)
         }
     }
@@ -84,10 +85,15 @@ fn invalid(message: String) -> Failure {
 
 fn parse(body: &[u8]) -> Result<BatchBody<'_>, Failure> {
     let read = |text| serde_json::from_str(text).map_err(|error| error.to_string());
-    json_text(body).and_then(read).map_err(|reason| {
+    let batch: BatchBody<'_> = json_text(body).and_then(read).map_err(|reason| {
         let form = r#"{"atomic": false, "calls": [{"call": NAME, "arguments": {..}}, ..]}"#;
         invalid(format!("a batch has the form {form}: {reason}"))
-    })
+    })?;
+    if batch.calls.len() > BATCH_CALLS_MAX {
+        let message = format!("a batch has at most {BATCH_CALLS_MAX} calls; send fewer at once");
+        return Err(Failure::of(errors::TOO_LARGE, message));
+    }
+    Ok(batch)
 }
 
 /// Resolves one call of a batch as a request of its own, in the state of the batch.
