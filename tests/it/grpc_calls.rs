@@ -73,4 +73,14 @@ async fn a_call_over_grpc_gets_the_answer_that_http_gives_and_shares_its_keys() 
         );
     }
     assert_eq!(http.call("taken", &json!({"show": "aida"})).body, json!([1, 3]));
+
+    let huge = call("reserve", &json!({"show": "x".repeat(3 << 20), "seat": 1, "guest": "ann"}));
+    let alone = client.call(logged_in(&login, huge.clone())).await.expect_err("it is too large");
+    let requests = logged_in(&login, stream::iter([huge]));
+    let mut answers = client.call_stream(requests).await.expect("it begins").into_inner();
+    for refused in [alone, answers.message().await.expect_err("it is too large")] {
+        let number = refused.metadata().get("mysql-errno").and_then(|it| it.to_str().ok());
+        assert_eq!((refused.code(), number), (Code::InvalidArgument, Some("1153")), "{refused}");
+        assert!(refused.message().contains("2097152"), "{refused}");
+    }
 }

@@ -28,6 +28,7 @@ use quorate_wire::{ErrorCode, Failure, errors};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
+use tonic::codegen::http::Response as HttpResponse;
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status, Streaming};
 use tower::ServiceBuilder;
@@ -123,6 +124,7 @@ pub async fn serve(
     let clients = Arc::clone(&services.sessions().settings().memory);
     let counting = ServiceBuilder::new()
         .map_request(move |request| memory::count_request(request, &clients))
+        .map_response(with_common_refusal)
         .map_response(memory::keep_answer);
     let calls =
         CallsServer::from_arc(Arc::clone(&service)).max_decoding_message_size(MESSAGE_BYTES_MAX);
@@ -194,9 +196,8 @@ impl Service for ClientService {
         let late = |_| Status::deadline_exceeded("the module did not arrive in time");
         while let Some(message) = timeout_at(deadline, parts.message()).await.map_err(late)?? {
             if component.len() + message.part.len() > MODULE_BYTES_MAX {
-                return Err(Status::invalid_argument(format!(
-                    "a module has at most {MODULE_BYTES_MAX} bytes"
-                )));
+                let message = format!("a module has at most {MODULE_BYTES_MAX} bytes");
+                return Err(status(&Failure::of(errors::TOO_LARGE, message)));
             }
             component.extend_from_slice(&message.part);
             signature = message.signature.or(signature);
@@ -311,6 +312,25 @@ fn replies<T: Send + 'static>(
 ) -> Result<Response<Replies<T>>, Status> {
     let messages = begun.map_err(|failure| status(&failure))?;
     Ok(Response::new(messages.map_err(|failure| status(&failure)).boxed()))
+}
+
+/// Gives tonic's refusal of a large message the error that every other way has for too much input.
+/// Leaves other statuses as they are; our own have an error number.
+fn common_refusal(refusal: Status) -> Status {
+    if refusal.code() != Code::OutOfRange || refusal.metadata().contains_key("mysql-errno") {
+        return refusal;
+    }
+    status(&Failure::of(errors::TOO_LARGE, format!("{}; send less at once", refusal.message())))
+}
+
+/// Applies [`common_refusal`] to a call that has ended before its first message.
+fn with_common_refusal<B>(mut response: HttpResponse<B>) -> HttpResponse<B> {
+    let refusal = Status::from_header_map(response.headers());
+    if let Some(refusal) = refusal.filter(|it| it.code() == Code::OutOfRange) {
+        // The message is percent-encoded, so it always fits a header.
+        let _ = common_refusal(refusal).add_header(response.headers_mut());
+    }
+    response
 }
 
 /// Converts an error to a gRPC status. The metadata contains the error's number and SQLSTATE.

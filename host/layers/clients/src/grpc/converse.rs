@@ -26,7 +26,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tonic::{Status, Streaming};
 
 use super::memory::{STREAM_BYTES_FREE, Undecoded};
-use super::{Replies, status};
+use super::{Replies, common_refusal, status};
 use crate::access::Login;
 use crate::query::{Held, Memory};
 use crate::session::credentials::CheckedClient;
@@ -276,7 +276,7 @@ async fn next<R: StreamedRequest>(
     while memory.used() > STREAM_BYTES_MAX {
         unread.taken.notified().await;
     }
-    requests.message().await
+    requests.message().await.map_err(common_refusal)
 }
 
 /// Executes a request, unless it was refused. The result keeps the charge for the request, and adds
