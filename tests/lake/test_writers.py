@@ -13,7 +13,7 @@ from pyiceberg.exceptions import BadRequestError, CommitFailedException
 from pyiceberg.io.pyarrow import _dataframe_to_data_files
 from pyiceberg.table import StaticTable, Table
 from pyiceberg.table.update.snapshot import _FastAppendFiles
-from tools import becomes_true, sql
+from tools import SqlError, becomes_true, sql
 from writer import ACKNOWLEDGED
 
 READERS = ["PyIceberg", "DuckDB"]
@@ -99,6 +99,25 @@ class Writers(Crowded):
         table.append(rows(5))
         self.assertEqual(self.ids("t"), [1, 3, 5])
         self.assertTrue(table.metadata_location.startswith(f"file:{folder}/"))
+
+    def test_no_snapshot_expires_while_a_writer_has_broken_the_table(self) -> None:
+        table, name = self.create("t", 1), f"lake.{self.name('t')}"
+        rollback = f"rollback_to_snapshot({table.current_snapshot().snapshot_id})"
+        table.append(rows(2))
+        # The writer takes its commit for failed.
+        table.io.delete(table.current_snapshot().manifest_list)
+
+        sql(
+            f"""ALTER TABLE {name} SET ('maintenance' = 'on', 'maintenance.interval' = '1s',
+                'history.expire.max-snapshot-age-ms' = '1')"""
+        )
+        health = f"SELECT Advice FROM quorate.table_health WHERE `Database` = '{self.space}'"
+        self.assertTrue(becomes_true(lambda: rollback in sql(health)[0]["Advice"], pause=0.5))
+        with self.assertRaisesRegex(SqlError, "quorate lake check"):
+            sql(f"ALTER TABLE {name} EXECUTE expire_snapshots()")
+
+        sql(f"ALTER TABLE {name} EXECUTE {rollback}")
+        self.assertEqual(self.ids("t"), [1])
 
 
 class Deciders(Case):

@@ -231,6 +231,27 @@ impl Lake {
         table.document
     }
 
+    /// Adds the table `t` with the snapshots 1, 2 and 3. Each appends a file in a new manifest, and
+    /// their names end with its id.
+    pub fn add_history(&mut self) {
+        let document = self.add("t", State::Live, &[]);
+        let (mut manifests, mut snapshots) = (Vec::new(), Vec::new());
+        for id in 1..=3 {
+            let starts = ["t/data/", "t/metadata/manifest", "t/metadata/list"];
+            let [file, manifest, list] = starts.map(|start| url(&format!("{start}{id}")));
+            self.put(&file, "rows");
+            let content = manifest_of(&[(1, file)]);
+            manifests.push((manifest.clone(), content.len()));
+            self.put(&manifest, content);
+            self.put(&list, manifest_list_of(&manifests));
+            snapshots.push(json!({ "snapshot-id": id, "manifest-list": list }));
+        }
+
+        let fields =
+            json!({ "current-snapshot-id": 3, "snapshots": snapshots, "snapshot-log": snapshots });
+        self.edit(&document, &document, &fields);
+    }
+
     /// Adds a folder to the index.
     pub fn own(&mut self, owner: &str, state: State, role: Role, path: &str) {
         self.inventory.folders.push(Folder { owner: owner.into(), state, role, place: at(path) });

@@ -47,6 +47,29 @@ fn missing_and_damaged_files_of_live_tables_are_found() {
 }
 
 #[test]
+fn a_broken_table_gets_the_last_snapshot_that_can_be_read() {
+    for (file, readable) in [
+        ("t/metadata/list3", Some(2)),
+        ("t/data/2", Some(1)),
+        ("t/data/1", None),
+        ("t/metadata/list1", None),
+    ] {
+        let mut lake = Lake::new();
+        lake.add_history();
+        lake.delete(file);
+
+        let mut catalog = lake.inventory.clone();
+        let findings = run(check(&lake.store, &mut catalog, (&at(""), 1), &mut |_| {})).unwrap();
+        let [finding] = &findings[..] else { panic!("{findings:?}") };
+        assert_eq!((finding.kind, finding.file.as_str()), (Kind::Missing, at(file).as_str()));
+        match readable {
+            Some(id) => assert!(finding.reason.contains(&format!("rollback_to_snapshot({id})"))),
+            None => assert_eq!(finding.reason, ""),
+        }
+    }
+}
+
+#[test]
 fn newer_versions_and_unknown_tables_are_told_apart_by_their_uuids() {
     let mut lake = Lake::new();
     lake.add("live", State::Live, &[]);

@@ -11,6 +11,7 @@ use crate::parts::fake::Indexes;
 use crate::testing::{Lake, Memory, at};
 
 mod compactions;
+mod expiries;
 mod faults;
 mod parts;
 
