@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use crate::metadata::{document_number, is_document};
 use crate::owners::Owners;
 use crate::paths::{Digests, PathSet};
+use crate::readable::{Harm, Lacks, way_back};
 use crate::reader::{Fault, Reader};
 use crate::references::{Found, References};
 use crate::survey::{Heads, Survey};
@@ -195,7 +196,7 @@ async fn faults(
     reader: &Reader<'_>,
     references: &mut References,
     table: &Table,
-    lacks: &(dyn Fn(&str) -> bool + Sync),
+    lacks: Lacks<'_>,
 ) -> Vec<Finding> {
     let Table { name, document, .. } = table;
     let metadata = match reader.metadata(document).await {
@@ -219,6 +220,16 @@ async fn faults(
     references.follow(reader, (document, &metadata), report).await;
     if let Some(last) = found.last().filter(|_| more > 0) {
         found.push(Finding::new(last.kind, name, &format!("and {more} more"), String::new()));
+    }
+
+    // If the store fails now, the findings stand without a cure.
+    if !found.is_empty()
+        && let Ok(Some(way_back)) = way_back(reader, &metadata, lacks).await
+    {
+        let Harm { file, fault } = &way_back.harm;
+        let reason = format!("{fault}. {}", way_back.cure());
+        found.retain(|finding| finding.file != *file);
+        found.push(Finding { reason, ..Finding::of(name, file, fault) });
     }
     found
 }

@@ -9,6 +9,7 @@
 //! | [`avro`], [`manifests`], [`metadata`] | parse bytes, which may be hostile |
 //! | `reader`, `references` | walk the tree of a table, without leaving the warehouses |
 //! | `memory` | counts the memory of that walk |
+//! | `readable` | finds the last snapshot of a broken table that can be read |
 //! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
 //! | `holds`, `forks` | name what backups, writers and the commits of an earlier cluster need |
 //! | `branches` | tells by a path whether a branch needs a file |
@@ -37,6 +38,7 @@ mod owners;
 mod parts;
 mod paths;
 mod place;
+mod readable;
 mod reader;
 mod references;
 pub mod rows;

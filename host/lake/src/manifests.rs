@@ -60,6 +60,11 @@ pub(crate) fn visit_list(
 }
 
 impl Manifest {
+    /// Returns a manifest that a snapshot names without a list.
+    pub(crate) fn at(path: &str) -> Self {
+        Self { path: path.to_owned(), bytes: None, entries: None }
+    }
+
     /// Returns the files that the content of this manifest names, except for deleted ones.
     ///
     /// # Errors

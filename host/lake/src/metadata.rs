@@ -3,6 +3,7 @@
 //! Specification of the table format, sections "Table Metadata" and "Snapshots".
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::io::Read;
 
 use anyhow::{Context, ensure};
@@ -38,6 +39,8 @@ pub struct Metadata {
     last_updated_ms: Option<i64>,
     properties: Option<Properties>,
     metadata_log: Option<Vec<Earlier>>,
+    current_snapshot_id: Option<i64>,
+    snapshot_log: Option<Vec<Head>>,
     snapshots: Option<Vec<Snapshot>>,
     statistics: Option<Vec<Statistics>>,
     partition_statistics: Option<Vec<Statistics>>,
@@ -68,10 +71,19 @@ struct Earlier {
     timestamp_ms: Option<i64>,
 }
 
+/// A snapshot that has been the current one.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Head {
+    snapshot_id: Option<i64>,
+}
+
 /// A snapshot of a table.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Snapshot {
+    #[serde(rename = "snapshot-id")]
+    id: Option<i64>,
     /// The path of the manifest list.
     pub manifest_list: Option<String>,
     /// The paths of manifests. Version 1 of the format may have them instead of a list.
@@ -252,6 +264,22 @@ impl Metadata {
     /// Returns the path of the manifest list of the newest snapshot.
     pub(crate) fn last_list(&self) -> Option<&str> {
         self.snapshots().iter().max_by_key(|one| one.timestamp_ms)?.manifest_list.as_deref()
+    }
+
+    /// Returns the snapshots with their ids: the current one, those that were current before it,
+    /// and then the others. Returns none if no snapshot is current.
+    pub(crate) fn latest_first(&self) -> Vec<(i64, &Snapshot)> {
+        let all = self.snapshots();
+        let mut left: BTreeMap<_, _> = all.iter().filter_map(|one| Some((one.id?, one))).collect();
+        if !self.current_snapshot_id.is_some_and(|id| left.contains_key(&id)) {
+            return Vec::new();
+        }
+
+        // Unlike the parents, the log lacks the states in the middle of a transaction.
+        let logged = self.snapshot_log.iter().flatten().rev().map(|head| head.snapshot_id);
+        let others = all.iter().rev().map(|one| one.id);
+        let ids = [self.current_snapshot_id].into_iter().chain(logged).chain(others);
+        ids.filter_map(|id| left.remove_entry(&id?)).collect()
     }
 
     /// Removes the snapshots for whose manifest lists a function returns true.

@@ -83,8 +83,7 @@ impl References {
         let (mut walk, mut lists) = (Walk::default(), Vec::new());
         for snapshot in of.snapshots() {
             for path in snapshot.manifests.as_deref().unwrap_or_default() {
-                let manifest = Manifest { path: path.clone(), bytes: None, entries: None };
-                self.add(&mut walk, manifest, report);
+                self.add(&mut walk, Manifest::at(path), report);
                 if walk.is_full(reader) {
                     self.manifests(reader, &mut walk, report).await;
                 }

@@ -8,6 +8,7 @@
 //! [`Store`], [`Engines`] and the timers of tokio. So it also runs in the simulation.
 
 mod compaction;
+mod expiry;
 mod guard;
 mod lease;
 mod offer;
@@ -361,15 +362,12 @@ impl Worker {
             return Ok(Outcome::of(Ending::Skipped, reason));
         }
         match task.kind {
-            Kind::Expire => {
-                let run = format!("RUN TASK {} LEASE {}", task.id, task.lease);
-                match cluster.run(&run, Reading::Latest).await {
-                    Err(error) if is_transient(&error) => {
-                        Ok(Outcome::of(Ending::Yielded, format!("{error:#}")))
-                    }
-                    ran => ran.map(|_| Outcome::of(Ending::Done, "")),
+            Kind::Expire => match expiry::run(self, task, warehouse).await {
+                Err(error) if is_transient(&error) => {
+                    Ok(Outcome::of(Ending::Yielded, format!("{error:#}")))
                 }
-            }
+                ran => ran,
+            },
             Kind::Clean => sweep::run(self, task, lease, warehouse).await,
             Kind::Merge if engines.serves(&task.catalog) => {
                 Merge { worker: self, task, warehouse, details }.run(lease).await

@@ -38,8 +38,9 @@ fn advice(kind: Kind) -> &'static str {
     match kind {
         Kind::Missing => {
             "MISSING: a table needs these files, and they do not exist. Restore them from a backup \
-             or an older version of the bucket, or roll the table back to a snapshot that does \
-             not need them"
+             or an older version of the bucket. If a rollback repairs a table, one of its lines \
+             names the snapshot. If only old snapshots need the files, expire these. For a lost \
+             metadata file, `quorate lake register --replace` takes an earlier one"
         }
         Kind::Damaged => {
             "DAMAGED: these files cannot be read, so the files that they name were not checked"

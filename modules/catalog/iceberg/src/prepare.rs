@@ -58,6 +58,7 @@ pub(crate) mod unchecked;
 mod vectors;
 
 pub use documents::obsolete_documents;
+pub use expiry::Expiring;
 pub use load::SHOWN_BYTES_MAX;
 pub(crate) use probe::Probe;
 

@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 
 use quorate_guest::documents::DELETIONS_MAX;
 
+use super::appends::{Appends, Company, Halt};
 use super::commit::{CommitStop, damaged};
 use super::metadata::Metadata;
 use super::source::SourceMetadata;
@@ -24,6 +25,7 @@ use crate::format::metadata::{
     Cleanup, Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
 };
 use crate::format::refusal::{Reason, Refusal};
+use crate::state::appends::COUNTS;
 use crate::state::holds::former::pinned;
 use crate::state::holds::ledger::Ledger;
 use crate::state::maintenance::model::{Order, Round};
@@ -36,8 +38,13 @@ const ROUND_SNAPSHOTS: usize = 20_000;
 /// The number of branches and tags that one commit removes.
 const ROUND_REFS: usize = 5000;
 
-/// A round of an expiry, and the documents to write for it.
-type Planned = (Round, Vec<(String, Vec<u8>)>);
+/// The next step of an expiry.
+pub enum Expiring {
+    /// These documents must be read first.
+    Read(Vec<String>),
+    /// A round, and the documents to write for it.
+    Planned(Round, Vec<(String, Vec<u8>)>),
+}
 
 /// Returns the snapshots that are still in `new` although a commit removes them, if there are any.
 /// Fails then for a client that may delete their files.
@@ -64,27 +71,28 @@ pub(super) fn retained_snapshots(
 }
 
 impl Scope<'_> {
-    /// Prepares one round of an expiry. Checks no privilege. Returns `None` until the host has read
-    /// the document of the table.
+    /// Prepares one round of an expiry. Checks no privilege.
     ///
     /// # Errors
-    /// Fails if the document is gone or damaged.
+    /// Fails if the document is gone or damaged, or if the current manifest list is gone.
     pub fn expire(
         &self,
         Place { warehouse, namespace }: &Place,
         object: &Object,
         order: &Order,
-    ) -> Result<Option<Planned>, Refusal> {
+    ) -> Result<Expiring, Refusal> {
         let around = Settings::of(self.store, warehouse, namespace);
         // In a table that rebases appends, each commit needs the advisory lock (the *turn*).
         if appends::is_merging(&around.table(self.store, object.id)) {
             appends::take_turn(self, object)?;
         }
 
-        let Some(document) = self.metadata(&object.metadata)? else { return Ok(None) };
+        let Some(document) = self.metadata(&object.metadata)? else {
+            return Ok(Expiring::Read(vec![self.to_read(object)]));
+        };
         let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         if !may_delete_files(&old.properties) {
-            return Ok(Some(Planned::default()));
+            return Ok(Expiring::Planned(Round::default(), Vec::new()));
         }
 
         // Choose the snapshots by the table's settings, which the order may override.
@@ -116,7 +124,7 @@ impl Scope<'_> {
         let request = expiry.request();
         let commit = Commit::parse(request.as_bytes())?;
         let Some(mut new) = commit.change(&old, &object.metadata.location, now_ms)? else {
-            return Ok(Some((round, Vec::new())));
+            return Ok(Expiring::Planned(round, Vec::new()));
         };
         for (name, _) in old.holds().filter(|(_, id)| !needed.snapshots.contains_key(id)) {
             new.refs.remove(name);
@@ -129,7 +137,20 @@ impl Scope<'_> {
             && new.holds().eq(old.holds())
             && new.own_refs() == old.own_refs();
         if is_same {
-            return Ok(Some((Round { is_partial: false, ..round }, Vec::new())));
+            return Ok(Expiring::Planned(Round { is_partial: false, ..round }, Vec::new()));
+        }
+
+        // Without the current list, the earlier snapshots are the table's only way back. A worker
+        // looks at all files, but an expiry that a user orders has no worker. Benchmarks commit
+        // lists that they never write, so the table must have had a real one.
+        if COUNTS.get(self.store, &object.id).is_some_and(|counts| counts.last.is_some())
+            && let Some(list) = old.current_snapshot_id.and_then(|id| old.list_of(id))
+        {
+            match Appends::of(self, (warehouse, object), &Company::of(1)).check_list(&list) {
+                Ok(()) => {}
+                Err(Halt::Read(wanted)) => return Ok(Expiring::Read(wanted)),
+                Err(_) => return Err(unreadable(object, &list)),
+            }
         }
 
         new.forget_documents(now_ms.saturating_sub(kept_ms));
@@ -151,8 +172,18 @@ impl Scope<'_> {
         };
         let documents = vec![(swap.metadata.location.clone(), document)];
         round.swap = Some(Box::new(swap));
-        Ok(Some((round, documents)))
+        Ok(Expiring::Planned(round, documents))
     }
+}
+
+fn unreadable(table: &Object, list: &str) -> Refusal {
+    let message = format!(
+        "No snapshot of {} expires, because the current one needs {list}, which does not exist. \
+         Restore that file, or roll the table back. `quorate lake check` names the last snapshot \
+         that can be read",
+        table.name
+    );
+    Refusal::new(Reason::Damaged, message)
 }
 
 /// Cuts an expiry to one round, and finds out when the next one has something to do.

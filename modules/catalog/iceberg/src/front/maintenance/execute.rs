@@ -19,7 +19,7 @@ use super::relations::{int, sees};
 use crate::format::folders;
 use crate::format::metadata::properties::may_delete_files;
 use crate::front::sql::{Found, Lake};
-use crate::prepare::{self, Place};
+use crate::prepare::{self, Expiring, Place};
 use crate::shared::calendar::{parse_datetime, timestamp_text};
 use crate::shared::refusal::{self, invalid};
 use crate::shared::sql::Scope;
@@ -185,10 +185,9 @@ fn expire(
     order: &Order,
     step: impl FnOnce(Round) -> Step,
 ) -> Evaluated {
-    let prepare = prepare::Scope::of(scope);
-    match prepare.expire(place, object, order)? {
-        None => Ok(Evaluation::Read(vec![prepare.to_read(object)])),
-        Some((round, documents)) => log(scope, step(round), documents),
+    match prepare::Scope::of(scope).expire(place, object, order)? {
+        Expiring::Read(wanted) => Ok(Evaluation::Read(wanted)),
+        Expiring::Planned(round, documents) => log(scope, step(round), documents),
     }
 }
 

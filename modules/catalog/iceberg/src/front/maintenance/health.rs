@@ -116,6 +116,13 @@ fn advice(
     let is_on = settings.is_on(store);
     let mut sentences = Vec::new();
 
+    // The message of a failed expiry names the last snapshot of a broken table that can be read.
+    // After a commit, that advice may be outdated, and a second rollback would lose rows.
+    let is_current = |task: &Task| task.ended_us >= Some(object.changed.time_us);
+    let failed = task(Work::Expire).filter(|task| task.failures > 0 && is_current(task));
+    let failed = failed.map(|task| format!("The last expiry has failed: {}.", task.message));
+    sentences.extend(failed.as_deref());
+
     // `load` describes the table's present files. `needs_merge` compares them with the files after
     // the last compaction.
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
