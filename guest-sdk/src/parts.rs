@@ -90,6 +90,16 @@ pub fn write_if_possible(store: &dyn ReadStore) {
     read_as(store, IF_POSSIBLE, Reading::default());
 }
 
+/// Lets the host add members to an object in the JSON of the HTTP answer, unless the object has one
+/// of them. It may lie in a document, and the answer may be that of the command which this call
+/// returns. Such an answer loses its `ETag`. A host before release 0.7.0 ignores this.
+///
+/// `path` has the names that lead to the object, without spaces and separated by `/`. `members` is
+/// a JSON object. Only an answer with status 200 is changed, and only by one such call.
+pub fn answer_defaults(store: &dyn ReadStore, path: &str, members: &str) {
+    read_as(store, &format!("{}{path} {members}", prefix::DEFAULTS), Reading::default());
+}
+
 /// Returns the number of bytes of a document that was read for this request, unless it is absent.
 pub fn size(store: &dyn ReadStore, location: &str) -> Option<u64> {
     #[cfg(target_family = "wasm")]

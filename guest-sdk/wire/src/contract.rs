@@ -23,8 +23,10 @@ pub mod prefix {
     pub const IF_POSSIBLE: &str = "if-possible:";
     /// A follow-up that the host sends after the request, as its own statement.
     pub const EPILOGUE: &str = "epilogue:";
+    /// A path in the JSON of the HTTP answer, a space, and the default members of the object there.
+    pub const DEFAULTS: &str = "answer-defaults:";
 
-    pub const ALL: [&str; 6] = [MISSING, SURVEY, MEANWHILE, ANEW, IF_POSSIBLE, EPILOGUE];
+    pub const ALL: [&str; 7] = [MISSING, SURVEY, MEANWHILE, ANEW, IF_POSSIBLE, EPILOGUE, DEFAULTS];
 }
 
 /// The first words of a statement that the host sends to the default module.
@@ -123,7 +125,10 @@ mod tests {
 
     #[test]
     fn the_texts_are_those_that_installed_modules_contain() {
-        assert_eq!(prefix::ALL.concat(), "missing:survey:meanwhile:anew:if-possible:epilogue:");
+        assert_eq!(
+            prefix::ALL.concat(),
+            "missing:survey:meanwhile:anew:if-possible:epilogue:answer-defaults:"
+        );
         assert_eq!(
             HostStatement::ALL.map(HostStatement::words).join(", "),
             "HOLD BACKUP, RELEASE BACKUP, RELEASE BACKUPS BEFORE, HOLD WAREHOUSE, \

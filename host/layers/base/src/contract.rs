@@ -160,6 +160,8 @@ pub enum PrefixedCall {
     WriteIfPossible,
     /// Names a statement that the host sends after the request.
     Epilogue,
+    /// Names default members for an object in the JSON of the HTTP answer.
+    AnswerDefaults,
 }
 
 impl PrefixedCall {
@@ -172,6 +174,7 @@ impl PrefixedCall {
             Self::ReadAnew => prefix::ANEW,
             Self::WriteIfPossible => prefix::IF_POSSIBLE,
             Self::Epilogue => prefix::EPILOGUE,
+            Self::AnswerDefaults => prefix::DEFAULTS,
         }
     }
 
