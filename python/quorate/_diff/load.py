@@ -33,6 +33,9 @@ def load(catalog: Catalog, identifier: Identifier, kind: str) -> Loaded:
         _handle_non_200_response(error, {404: exceptions.NoSuchTableError})
     answer = response.json()
     metadata = answer["metadata"]
+    # The catalog shows this default only where PyIceberg can write. The table does not have it.
+    if metadata.get("properties", {}).pop("quorate.default-retries", None):
+        metadata["properties"].pop("commit.retry.num-retries", None)
     answer["metadata"] = metadata | {"schemas": list(map(with_parsed_fields, metadata["schemas"]))}
     if kind == "view":
         view = catalog._response_to_view(identifier, rest.ViewResponse.model_validate(answer))

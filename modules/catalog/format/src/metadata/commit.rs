@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use super::change::Change;
 use super::error::{Result, conflict, ensure, invalid};
 use super::json::{Object, find_number, request};
-use super::properties::{FORMAT_VERSION, PATHS, format_version};
+use super::properties::{FORMAT_VERSION, PATHS, format_version, without_default_retries};
 use super::requirement::Requirement;
 use super::snapshot::NewSnapshot;
 use super::table::Table;
@@ -386,7 +386,7 @@ impl<'a> Update<'a> {
     pub(super) fn properties(&self) -> Result<BTreeMap<String, String>> {
         let old =
             if self.fields.raw("updates").is_none() { self.fields.get("updated")? } else { None };
-        old.map_or_else(|| self.fields.need("updates"), Ok)
+        old.map_or_else(|| self.fields.need("updates"), Ok).map(without_default_retries)
     }
 
     /// Returns the names of the properties to remove. Old clients call the field `removed`.

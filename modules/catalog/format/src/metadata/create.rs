@@ -7,7 +7,7 @@ use super::error::{Error, Result};
 use super::json::{Json, Object, request};
 use super::order::SortOrder;
 use super::partition::{FIRST_FIELD_ID, PartitionSpec};
-use super::properties::{RESERVED, format_version};
+use super::properties::{RESERVED, format_version, without_default_retries};
 use super::schema::Schema;
 use super::table::{Numbered, Table, without_slash};
 
@@ -52,7 +52,7 @@ impl NewTable {
             schema: Schema::parse(object.need_raw("schema")?)?,
             partition_spec: partition_spec.unwrap_or_default(),
             sort_order: sort_order.unwrap_or_default(),
-            properties: object.get("properties")?.unwrap_or_default(),
+            properties: without_default_retries(object.get("properties")?.unwrap_or_default()),
         })
     }
 

@@ -44,6 +44,11 @@ pub(super) const PREVIOUS_MAX: &str = "write.metadata.previous-versions-max";
 pub const CHECK_APPENDS: &str = "commit.check-appends";
 /// The property that switches the merging of appends on.
 pub const MERGE_APPENDS: &str = "commit.merge-appends";
+/// The property with the number of times that an engine repeats a commit after a conflict.
+pub const RETRIES: &str = "commit.retry.num-retries";
+/// The property that says in an answer that [`RETRIES`] is a default of the catalog. It is never
+/// stored.
+pub const DEFAULT_RETRIES: &str = "quorate.default-retries";
 /// The condition for new rows, and its maximum length in characters.
 pub const ROW_CONDITION: &str = "rule.rows";
 pub(crate) const CONDITION_CHARS_MAX: usize = 2000;
@@ -71,6 +76,16 @@ pub const COLUMN_LISTS: [&str; 2] = ["write.orc.bloom.filter.columns", "orc.bloo
 /// Returns a flag as Iceberg's Java library reads it: each value but `true` is false.
 fn flag(properties: &Properties, name: &str) -> Option<bool> {
     properties.get(name).map(|value| value.eq_ignore_ascii_case("true"))
+}
+
+/// Returns the properties of a request without the default that its client has copied from an
+/// answer.
+pub(super) fn without_default_retries(mut properties: Properties) -> Properties {
+    let is_copied = properties.remove(DEFAULT_RETRIES).is_some();
+    if is_copied && properties.get(RETRIES).is_some_and(|retries| retries == "0") {
+        properties.remove(RETRIES);
+    }
+    properties
 }
 
 /// Returns whether files of a table may be deleted. If not, other tables may need them.

@@ -38,6 +38,7 @@ mod objects;
 mod pages;
 pub mod path;
 mod repeats;
+mod retries;
 mod routes;
 mod spelling;
 
@@ -90,7 +91,7 @@ fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_
     let names = call.names(operation);
     if let Some(outcome) = outcome {
         call.variables = names.unwrap_or_default();
-        return call.recorded(outcome);
+        return call.recorded(outcome).map(|evaluation| call.stop_retries(evaluation));
     }
     call.variables = names?;
     if operation != Operation::Config
@@ -102,7 +103,7 @@ fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_
         return Err(refusal);
     }
     let refusal = match call.run(operation) {
-        Ok(evaluation) => return Ok(evaluation),
+        Ok(evaluation) => return Ok(call.stop_retries(evaluation)),
         Err(refusal) => refusal,
     };
     // The refusal is logged under the request's `Idempotency-Key`, because a repetition with that

@@ -129,7 +129,8 @@ impl Call<'_> {
 
     /// Returns whether the client has the metadata with this `ETag` already.
     pub(super) fn knows(&self, etag: &str) -> bool {
-        let known = self.request.header("if-none-match").unwrap_or_default();
+        let Some(known) = self.request.header("if-none-match") else { return false };
+        let etag = self.answered_etag(etag);
         known
             .split(',')
             .map(str::trim)
