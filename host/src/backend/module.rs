@@ -6,6 +6,7 @@ mod application;
 mod batches;
 mod counted;
 mod decide;
+mod defaults;
 mod documents;
 mod failures;
 mod finality;
@@ -28,6 +29,7 @@ use quorate_sql::{begins_with_any, quote_string, redacted};
 use quorate_wire::{Codec, Failure, Reply, errors};
 use tokio::time::{Instant, timeout_at};
 
+use self::decide::Closing;
 use self::documents::Written;
 use self::failures::{aborted, rejected};
 pub(super) use self::failures::{rendered, trapped};
@@ -105,8 +107,14 @@ impl Services {
         context: StatementContext,
         request: &Request,
     ) -> Result<Answer, Failure> {
-        let mut epilogue = None;
-        let mut answer = self.run_stages(&context, request, &mut epilogue).await;
+        let mut closing = Closing::default();
+        let mut answer = self.run_stages(&context, request, &mut closing).await;
+        let Closing { epilogue, defaults } = closing;
+        if let Some(defaults) = defaults
+            && let Ok(plain) = answer
+        {
+            answer = Box::pin(self.with_defaults(plain, defaults)).await;
+        }
         if let Some(text) = request.text() {
             answer = answer.map_err(|failure| self.with_other_module(&context, text, failure));
         }
@@ -138,7 +146,7 @@ impl Services {
             cancel: of.cancel.clone(),
             ..StatementContext::without_session(deadline)
         };
-        let mut further = None;
+        let mut further = Closing::default();
         let request = Request::of_text(statement);
         let stages = self.run_stages(&context, &request, &mut further);
         if let Ok(Err(failure)) = timeout_at(deadline, stages).await {
@@ -197,12 +205,11 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        epilogue: &mut Option<String>,
+        closing: &mut Closing,
     ) -> Result<Answer, Failure> {
         let progress = Progress::default();
         let is_http = request.is_http();
-        let mut stages =
-            pin!(StagedRequest::new(self, context, request, &progress, epilogue).run());
+        let mut stages = pin!(StagedRequest::new(self, context, request, &progress, closing).run());
         let mut answer = pin!(poll_fn(|waker| {
             match context.cancel.is_cancelled() && progress.withdraw() {
                 true => Poll::Ready(Err(Failure::of(errors::INTERRUPTED, "the request was ended"))),

@@ -71,6 +71,15 @@ pub enum Decision {
     Command(Bytes, Option<Written>),
 }
 
+/// The work that a module has left to the host for the end of a request.
+#[derive(Default)]
+pub struct Closing {
+    /// The statement that the module wants to get after the request.
+    pub epilogue: Option<String>,
+    /// The defaults for the JSON of the answer.
+    pub defaults: Option<String>,
+}
+
 /// The result of one call of the module.
 pub struct Evaluated {
     resolved: ResolvedRequest,
@@ -124,8 +133,16 @@ impl Evaluated {
         }
     }
 
+    /// Takes the work that the module wants done at the end of the request.
+    pub fn take_closing(&mut self) -> Closing {
+        let mut names = self.asked.readings.keys();
+        let defaults = names.find_map(|name| PrefixedCall::AnswerDefaults.argument(name));
+        let defaults = defaults.map(str::to_owned);
+        Closing { epilogue: self.take_epilogue(), defaults }
+    }
+
     /// Takes the statement that the module wants to get after the request.
-    pub fn take_epilogue(&mut self) -> Option<String> {
+    fn take_epilogue(&mut self) -> Option<String> {
         let next = self.asked.follow_up.take_if(|next| PrefixedCall::Epilogue.is_made_by(next))?;
         PrefixedCall::Epilogue.argument(&next).filter(|text| !text.is_empty()).map(str::to_owned)
     }

@@ -22,7 +22,7 @@ use bytes::Bytes;
 use quorate_wire::{Body, Failure, Listing, Reply, errors};
 use tokio::time::Instant;
 
-use super::decide::{Decided, Decision, Evaluated};
+use super::decide::{Closing, Decided, Decision, Evaluated};
 use super::documents::{self, Written};
 use super::failures::{passing, rejected};
 use super::plan::EvaluationPlan;
@@ -166,8 +166,8 @@ pub(super) struct StagedRequest<'a> {
     is_deferred: bool,
     /// The statement that follows the last decision.
     follow_up: Option<FollowUp>,
-    /// The epilogue of the last evaluation, if that has led to a decision.
-    epilogue: &'a mut Option<String>,
+    /// The closing work of the last evaluation, if that has led to a decision.
+    closing: &'a mut Closing,
     /// The admission for which the request has given up a turn. It covers all later commands.
     paid: Option<Admitted>,
     turn: Option<OwnTurn<'a>>,
@@ -179,7 +179,7 @@ impl<'a> StagedRequest<'a> {
         context: &'a StatementContext,
         request: &'a Request,
         progress: &'a Progress,
-        epilogue: &'a mut Option<String>,
+        closing: &'a mut Closing,
     ) -> Self {
         Self {
             services,
@@ -189,7 +189,7 @@ impl<'a> StagedRequest<'a> {
             repetitions: Repetitions::default(),
             is_deferred: false,
             follow_up: None,
-            epilogue,
+            closing,
             paid: None,
             turn: None,
         }
@@ -272,7 +272,7 @@ impl<'a> StagedRequest<'a> {
             return Err(rejected(request, Rejection::ModuleChanged).into());
         }
         self.repetitions.evaluations += 1;
-        *self.epilogue = None;
+        *self.closing = Closing::default();
 
         let began = Instant::now();
         let plan = services.plan_evaluation(context, request).await;
@@ -403,7 +403,7 @@ impl<'a> StagedRequest<'a> {
         key: Option<IdempotencyKey>,
         began: Instant,
     ) -> NextStage {
-        *self.epilogue = evaluated.take_epilogue();
+        *self.closing = evaluated.take_closing();
         let decided = self.services.decide(self.context, self.request, evaluated).await;
         let decided = match decided {
             Ok(decided) => decided,
