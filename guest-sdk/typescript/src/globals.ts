@@ -1,5 +1,6 @@
 // The global objects that a module has besides those of the language. The build runs this first.
 
+import "./dates.ts";
 import { host } from "./host.ts";
 import { LOCALE_REASON, REFUSED_GLOBALS } from "./refusals.ts";
 
