@@ -116,6 +116,13 @@ fn the_build_names_the_line_and_the_reason_of_a_mistake() {
     ] {
         build(line).expect(1, &[&place, reason]);
     }
+    build("app.query('a', {}, () => void [RegExp.$1, Atomics.add, Promise.resolve]);")
+        .expect(1, &[&place, "use RegExp.$1", "use Atomics", "use Promise"]);
+    let of_others = "[URLSearchParams, navigator, global, crypto.subtle, console.group, \
+                     import.meta.url, new TextEncoder().encodeInto]";
+    let names = ["'URLSearchParams'", "'navigator'", "'global'", "'subtle'", "'group'", "'url'"];
+    build(&format!("app.query('a', {{}}, () => void {of_others});"))
+        .expect(1, &[&names[..], &["'encodeInto'", "has only the globals"]].concat());
     build("entries.put('a', { text: 7, changedAt: '' });")
         .expect(1, &["src/service.ts(", "TS2322"]);
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Harness } from "#quorate/testing";
@@ -107,6 +108,66 @@ test("a call that runs out of memory names the limit, whatever the script catche
     assert.throws(() => run(code), { status: 413, message: /out of memory: .* 64 MiB/ });
   }
   assert.equal(run("new Uint8Array(4e7).length"), "40000000");
+});
+
+test("each function and class that a service can name is there, or the build refuses it", () => {
+  const words = ["node_modules/typescript/bin/tsc", "-p", "target", "--listFilesOnly"];
+  const files = execFileSync(process.execPath, words, { encoding: "utf8" }).match(/.*\.d\.ts$/gm);
+  const types = (files ?? []).map((file) => readFileSync(file, "utf8")).join("");
+
+  const declared = types.matchAll(/^declare (?:var|function|class|namespace) (\w+)/gm);
+  const globals = [...new Set(Array.from(declared, ([, name]) => name))];
+  const absent = (tests: string): string => probe().call("peek", { code: tests });
+  // The last class only gives the result of `JSON.rawJSON` a type of its own.
+  assert.equal(
+    absent(`${JSON.stringify(globals)}.filter((name) => !(name in globalThis)).sort()`),
+    "Atomics,Intl,RawJSONInstance",
+  );
+
+  const interfaces = types.matchAll(/^interface (\w+?)(Constructor)?\b[^{]*\{$(.*?)^\}/gms);
+  const methods = Array.from(interfaces, ([, owner, isStatic, body = ""]) => {
+    const names = Array.from(body.matchAll(/^ {2,4}(?!new\b)(\w+)[<(]/gm), ([, name]) => name);
+    return globals.includes(owner) ? names.map((name) => [owner, Boolean(isStatic), name]) : [];
+  }).flat();
+  assert.ok(methods.length > 800);
+  const lacks = `([owner, isStatic, name]) => owner !== "Atomics" &&
+    !(name in (isStatic ? globalThis[owner] : globalThis[owner].prototype ?? globalThis[owner]))`;
+  assert.equal(absent(`${JSON.stringify(methods)}.filter(${lacks}).join(" ")`), "");
+});
+
+test("each method that takes a locale refuses one, and works without", () => {
+  const values = ["'i'", "1", "1n", "[1]", "Uint8Array.of(1)", "new Date(0)"];
+  const app = probe();
+  const calls = values.flatMap((value) => {
+    const names = `Object.getOwnPropertyNames(Object.getPrototypeOf(${value}))`;
+    const found = app.call("peek", { code: `${names}.filter((it) => /^toLocale/.test(it))` });
+    return (found || "toLocaleString").split(",").map((name) => `(${value}).${name}`);
+  });
+  assert.equal(calls.length, 9);
+  for (const call of calls) {
+    assert.ok(app.call("peek", { code: `${call}()` }));
+    aborts(() => app.call("peek", { code: `${call}("tr")` }), /a locale or options/);
+  }
+});
+
+test("the last match of a regular expression is refused, and not undefined", () => {
+  for (const name of ["$1", "$9", "$&", "lastMatch", "input"]) {
+    aborts(() => run(`/(a)/.test("a") && RegExp["${name}"]`), /Use the result of exec/);
+  }
+});
+
+test("a weak reference keeps its target to the end of the call", () => {
+  assert.equal(run("new WeakRef({ kept: 7 }).deref()?.kept"), "7");
+  assert.equal(run("new FinalizationRegistry(() => {}).register({}, 1)"), "undefined");
+});
+
+test("a table orders texts as localeCompare does, and `<` as Node.js does", () => {
+  const words = ["😀", "\uffff", "é", "z", "Z", ""];
+  const list = JSON.stringify(words);
+  const inTable = `${list}.forEach((word) => words.put(word, 0)) ?? [...words.keys()]`;
+  assert.equal(run(inTable), ",Z,z,é,\uffff,😀");
+  assert.equal(run(`${list}.sort((one, other) => one.localeCompare(other))`), run(inTable));
+  assert.equal(run(`${list}.sort()`), words.toSorted().join());
 });
 
 test("the usual globals work", () => {

@@ -24,6 +24,7 @@ const notes = probe.table(4, "notes", { key: { id: t.uuid }, row: t.string });
 const startsWithA = /^a/g;
 const tags = probe.table(5, "tags", { key: { id: t.u8 }, row: t.string });
 tags.computedIndex(6, t.bool, (tag) => startsWithA.test(tag));
+const words = probe.table(7, "words", { key: { word: t.string }, row: t.u8 });
 const earlier = probe.earlierTable(1, { key: { id: t.u8 }, row: t.string });
 const ticks = probe.topic("ticks", t.string);
 const later = probe.queue("later", { key: t.string }, (key, _payload, context) => {
@@ -96,7 +97,7 @@ export const run = probe.command(
   "run",
   { args: { code: t.string }, result: t.string },
   ({ code }) => {
-    const scope = { numbers, byValue, tags, earlier, probe, t };
+    const scope = { numbers, byValue, tags, words, earlier, probe, t };
     return String(new Function(...Object.keys(scope), `return ${code}`)(...Object.values(scope)));
   },
 );
