@@ -14,27 +14,31 @@ const OUTPUT = "target/module.core.wasm";
 /** The fuel for each byte of the heap that a call puts back. */
 const FUEL_PER_HEAP_BYTE = 0.28;
 
-/** Returns the settings for `tsc`. Only with `--tests`, a mistake in a test stops the build. */
-function typeSettings(): string {
-  if (process.argv.includes("--tests")) return "tsconfig.json";
-  const settings = {
-    extends: "../tsconfig.json",
-    include: ["../src"],
-    exclude: ["../**/*.test.ts", "../**/*.spec.ts"],
-  };
-  fs.writeFileSync("target/tsconfig.json", JSON.stringify(settings));
-  return "target/tsconfig.json";
+/** The settings for the files that the service imports. Only what the runtime has compiles. */
+const SERVICE_SETTINGS = {
+  extends: "../tsconfig.json",
+  compilerOptions: { lib: ["es2026", "esnext.disposable"], types: [], skipLibCheck: true },
+  files: ["../src/service.ts", "../sdk/src/ambient.d.ts"],
+  include: ["../src/**/*.d.ts"],
+};
+/** The codes with which `tsc` reports an unknown name. Its advice is to install more types. */
+const UNKNOWN_NAME = /\bTS(2304|2552|258\d|259\d)\b/;
+
+/** Returns the errors in the types. Only with `--tests`, a mistake in a test stops the build. */
+async function checkTypes(): Promise<string> {
+  fs.writeFileSync("target/tsconfig.json", JSON.stringify(SERVICE_SETTINGS));
+  const [ofService, ofAll] = await Promise.all([
+    runTsc("target/tsconfig.json"),
+    process.argv.includes("--tests") ? runTsc("tsconfig.json") : "",
+  ]);
+  if (!UNKNOWN_NAME.test(ofService)) return ofService || ofAll;
+  return `${ofService}A module has only the globals of ECMAScript and of sdk/src/ambient.d.ts`;
 }
 
 /** Returns the errors that `tsc` finds, or an empty text. */
-function checkTypes(): Promise<string> {
+function runTsc(settings: string): Promise<string> {
   const manifest = createRequire(path.resolve("package.json")).resolve("typescript/package.json");
-  const words = [
-    path.join(path.dirname(manifest), "bin/tsc"),
-    "--noEmit",
-    "--project",
-    typeSettings(),
-  ];
+  const words = [path.join(path.dirname(manifest), "bin/tsc"), "--noEmit", "--project", settings];
   if (process.stderr.isTTY) words.push("--pretty");
   return new Promise((resolve) => {
     execFile(process.execPath, words, { maxBuffer: 64 << 20 }, (error, output, errors) =>

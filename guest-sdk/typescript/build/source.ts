@@ -5,7 +5,14 @@ import path from "node:path";
 import { parse } from "@babel/parser";
 import { decode } from "@jridgewell/sourcemap-codec";
 import * as esbuild from "esbuild";
-import { ASYNC_REASON, LOCALE_REASON, NODE_REASON, REFUSED_GLOBALS } from "../src/refusals.ts";
+import {
+  ASYNC_REASON,
+  LAST_MATCH_MEMBERS,
+  LAST_MATCH_REASON,
+  LOCALE_REASON,
+  NODE_REASON,
+  REFUSED_GLOBALS,
+} from "../src/refusals.ts";
 import { type Insertion, nodesIn, type SyntaxNode } from "./syntax.ts";
 import { variableInsertions } from "./variables.ts";
 
@@ -16,6 +23,13 @@ const REASONS: Readonly<Record<string, string>> = {
   Buffer: "it belongs to Node.js. Use Uint8Array, TextEncoder and TextDecoder",
   performance: "each frontend would measure another time. Date has the time of the command",
   Intl: LOCALE_REASON,
+  Promise: ASYNC_REASON,
+  Atomics: "it has one thread, so plain reads and writes are enough",
+  ...Object.fromEntries(
+    LAST_MATCH_MEMBERS.split(" ")
+      .filter((name) => /\w/.test(name))
+      .map((name) => [`RegExp.${name}`, LAST_MATCH_REASON]),
+  ),
 };
 const MARK = "__quorateRefused_";
 
@@ -68,12 +82,13 @@ function docInsertions(node: SyntaxNode, text: string): Insertion[] {
 async function refusedGlobals(text: string, loader: esbuild.Loader): Promise<Refusal[]> {
   const names = Object.keys(REASONS).filter((name) => text.includes(name));
   if (names.length === 0) return [];
-  const define = Object.fromEntries(names.map((name) => [name, `${MARK}${name}`]));
+  const define = Object.fromEntries(names.map((name, at) => [name, `${MARK}${at}`]));
   const { code, map } = await esbuild.transform(text, { loader, define, sourcemap: true });
   const segments = decode(JSON.parse(map).mappings);
 
   return code.split("\n").flatMap((codeLine, at) =>
-    Array.from(codeLine.matchAll(new RegExp(`${MARK}(\\w+)`, "g")), ({ index, 1: name = "" }) => {
+    Array.from(codeLine.matchAll(new RegExp(`${MARK}(\\d+)`, "g")), ({ index, 1: number }) => {
+      const name = names[Number(number)] ?? "";
       const [, , line = 0, column = 0] = segments[at]?.findLast(([start]) => start <= index) ?? [];
       return { line: line + 1, column, text: `a module cannot use ${name}: ${REASONS[name]}` };
     }),

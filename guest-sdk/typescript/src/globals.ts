@@ -2,7 +2,12 @@
 
 import "./dates.ts";
 import { host } from "./host.ts";
-import { LOCALE_REASON, REFUSED_GLOBALS } from "./refusals.ts";
+import {
+  LAST_MATCH_MEMBERS,
+  LAST_MATCH_REASON,
+  LOCALE_REASON,
+  REFUSED_GLOBALS,
+} from "./refusals.ts";
 
 /** The depth to which `console.log` shows objects. */
 const SHOWN_DEPTH = 4;
@@ -82,9 +87,38 @@ function refuseLocales(prototype: object, name: string, ownArguments = 0): void 
 }
 
 for (const part of ["", "Date", "Time"]) refuseLocales(Date.prototype, `toLocale${part}String`);
-refuseLocales(Number.prototype, "toLocaleString");
-refuseLocales(BigInt.prototype, "toLocaleString");
+for (const { prototype } of [Number, BigInt, Array, Object.getPrototypeOf(Uint8Array)]) {
+  refuseLocales(prototype, "toLocaleString");
+}
+for (const part of ["Lower", "Upper"]) refuseLocales(String.prototype, `toLocale${part}Case`);
 refuseLocales(String.prototype, "localeCompare", 1);
+
+function refuseLastMatch(): never {
+  host.abort(`a module cannot use RegExp.$1 or its like: ${LAST_MATCH_REASON}`);
+}
+for (const name of LAST_MATCH_MEMBERS.split(" ")) {
+  Object.defineProperty(RegExp, name, { get: refuseLastMatch });
+}
+
+/**
+ * In Node.js, no weak reference ends while a function runs, and QuickJS ends one at once. The next
+ * call begins without the targets of this one.
+ */
+const weakTargets = new Set<WeakKey>();
+
+class KeepingWeakRef<Target extends WeakKey> extends WeakRef<Target> {
+  constructor(target: Target) {
+    super(target);
+    weakTargets.add(target);
+  }
+}
+
+class KeepingRegistry<Held> extends FinalizationRegistry<Held> {
+  override register(target: WeakKey, held: Held, token?: WeakKey): void {
+    super.register(target, held, token);
+    weakTargets.add(target);
+  }
+}
 
 const [debug, log, error] = [logger(0), logger(1), logger(3)];
 
@@ -98,6 +132,8 @@ Object.assign(globalThis, {
   structuredClone: host.clone,
   TextEncoder,
   TextDecoder,
+  WeakRef: KeepingWeakRef,
+  FinalizationRegistry: KeepingRegistry,
 });
 
 // A package might catch an exception, and go on with a wrong answer.

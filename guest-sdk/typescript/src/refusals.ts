@@ -12,6 +12,11 @@ export const ASYNC_REASON = TIMER;
 export const LOCALE_REASON =
   "it has no data of languages and time zones. Let clients format values";
 export const NODE_REASON = `${OUTSIDE}. Keep data in tables, and use packages that need no Node.js`;
+export const LAST_MATCH_REASON = "its runtime keeps no last match. Use the result of exec or match";
+
+/** The members of `RegExp` in which other engines keep the last match. */
+export const LAST_MATCH_MEMBERS =
+  "$1 $2 $3 $4 $5 $6 $7 $8 $9 $_ $& $+ $` $' input lastMatch lastParen leftContext rightContext";
 
 /** The global functions and classes. */
 export const REFUSED_GLOBALS: Readonly<Record<string, string>> = {

@@ -54,7 +54,9 @@ export const traces = probe.command(
       object.self = object;
       return object;
     };
-    const weak = new WeakRef(cycle());
+    // The class of the SDK would keep its target.
+    const EngineWeakRef: typeof WeakRef = Object.getPrototypeOf(WeakRef);
+    const weak = new EngineWeakRef(cycle());
     let lifetime = 0;
     for (let round = 0; round < rounds; round++) {
       cycle();
