@@ -204,6 +204,8 @@ fn a_published_project_shows_its_lines_its_exceptions_and_its_limits() {
         format!("{} {}", answer.status, answer.body["message"].as_str().unwrap_or_default())
     };
     let run = |code: &str| failure("run", json!({"code": code}));
+    let peek = |code: &str| failure("peek", json!({"code": code}));
+    let too_deep = ["500", "RangeError: Maximum call stack"];
     assert_eq!(run("console.log('a', 1n)"), "200 ");
     for (told, parts) in [
         (failure("crash", json!({})), ["500", "at src/helper.ts:2: RangeError: on purpose"]),
@@ -212,7 +214,10 @@ fn a_published_project_shows_its_lines_its_exceptions_and_its_limits() {
             ["413", "10000000 units of fuel"],
         ),
         (run("new Uint8Array(1e8)"), ["413", "the module's limit is 64 MiB"]),
-        (run("(function deeper() { deeper() })()"), ["500", "RangeError: Maximum call stack"]),
+        (run("(function deeper() { deeper() })()"), too_deep),
+        (run("JSON.parse('['.repeat(6000))"), too_deep),
+        (peek("JSON.parse('['.repeat(6000))"), too_deep),
+        (peek("JSON.stringify(Array.from({ length: 6000 }).reduce((it) => [it], []))"), too_deep),
         (failure("write", json!({})), ["500", "the query 'write' cannot use writes"]),
     ] {
         assert!(

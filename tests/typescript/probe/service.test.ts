@@ -161,6 +161,23 @@ test("a weak reference keeps its target to the end of the call", () => {
   assert.equal(run("new FinalizationRegistry(() => {}).register({}, 1)"), "undefined");
 });
 
+test("deep data ends with an error that a script can catch, and not at the native stack", () => {
+  const nested = "Array.from({ length: 6000 }).reduce((inner) => [inner], [])";
+  const app = probe();
+  for (const code of [
+    "JSON.parse('['.repeat(6000))",
+    "JSON.parse('['.repeat(50_000))",
+    `JSON.stringify(${nested})`,
+    `structuredClone(${nested})`,
+    `${nested}.flat(Infinity)`,
+  ]) {
+    const caught = `(() => { try { ${code} } catch (error) { return error.name } })()`;
+    assert.equal(app.call("peek", { code: caught }), "RangeError", code);
+  }
+  const deep = "JSON.stringify(JSON.parse('['.repeat(1000) + ']'.repeat(1000))).length";
+  assert.equal(app.call("peek", { code: deep }), "2000");
+});
+
 test("a table orders texts as localeCompare does, and `<` as Node.js does", () => {
   const words = ["😀", "\uffff", "é", "z", "Z", ""];
   const list = JSON.stringify(words);
