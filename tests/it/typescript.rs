@@ -45,7 +45,7 @@ fn the_harness_upgrades_from_an_earlier_build() {
     project.npm("build").expect(0, &[]);
     fs::rename(project.folder.join(CORE), project.folder.join("first.wasm")).expect("it is built");
     project.edit("sdk/build/bundle.ts", "src/first.ts", SERVICE);
-    project.npm("test").expect(0, &["pass 3", "fail 0"]);
+    project.npm("test").expect(0, &["pass 4", "fail 0"]);
 }
 
 #[test]
@@ -189,6 +189,49 @@ fn the_same_commands_give_the_same_rows_in_any_batches_and_on_each_engine() {
 }
 
 #[test]
+fn the_harness_counts_the_fuel_that_a_frontend_counts() {
+    let dir = crate::folder();
+    let project = TypeScriptProject::of_sources(&dir.path().join("probe"), "probe");
+    let mut probe = Applier::new(&project.component("1.0.0"), Codegen::Native);
+    let run = |code: &str| ("run", json!({"code": code}));
+    let calls = [
+        ("fill", json!({"count": 40})),
+        ("raise", json!({})),
+        ("thin", json!({})),
+        ("schedule", json!({"key": "a", "ms": 5})),
+        ("refuse", json!({"name": "own"})),
+        run("[1, 2, 3].forEach((line) => console.log(line))"),
+        run("new Uint8Array(5e6).slice().length"),
+        run("Array.from({ length: 2000 }, (_, at) => `${at * 7919 % 2000}`).sort().length"),
+        run("[1, 2, 3, 4].map((id) => words.put('w'.repeat(1000 * id), id))"),
+        run("numbers.clear()"),
+    ];
+
+    let script = format!(
+        "import {{ Harness }} from '#quorate/testing';
+        const probe = new Harness();
+        probe.fuelLimit = Infinity;
+        for (const [call, args] of {}) {{
+          try {{ probe.call(call, args) }} catch (error) {{ if (error.code !== 6001) throw error }}
+          console.log('fuel ' + probe.fuelUsed);
+        }}",
+        json!(calls)
+    );
+    let told = Ended::of(project.command("node").args(["--input-type=module", "--eval", &script]));
+    assert_eq!(told.code, Some(0), "{}", told.err);
+    let counts = told.out.lines().filter_map(|line| line.strip_prefix("fuel ")?.parse().ok());
+    let counts: Vec<u64> = counts.collect();
+    assert_eq!(counts.len(), calls.len(), "{}", told.out);
+
+    // The harness lacks the prefix of the keys, and the glue between host and module.
+    for ((call, arguments), counted) in calls.iter().zip(counts) {
+        let command = probe.command(call, arguments);
+        let used = probe.apply(&[command])[0].fuel;
+        assert!(used.abs_diff(counted) < used / 100, "{call} {arguments}: {counted} of {used}");
+    }
+}
+
+#[test]
 fn a_published_project_shows_its_lines_its_exceptions_and_its_limits() {
     let dir = crate::folder();
     let project = TypeScriptProject::of_sources(&dir.path().join("probe"), "probe");
@@ -224,6 +267,7 @@ fn a_published_project_shows_its_lines_its_exceptions_and_its_limits() {
             parts.iter().all(|part| told.contains(part)) && !told.contains("wasm function"),
             "{told}"
         );
+        assert!(!told.contains("Rust"), "{told}");
     }
     let logs = frontend.module(&["logs", "probe"]).expect(0, &["a 1n", "src/helper.ts:2"]);
     assert!(!logs.contains("wasm function"), "{logs}");

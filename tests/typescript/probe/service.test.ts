@@ -104,10 +104,41 @@ test("what a module cannot have is refused with the reason, whatever the script 
 test("a call that runs out of memory names the limit, whatever the script catches", () => {
   const growing =
     "(() => { const all = []; for (;;) try { all.push(new Uint8Array(1e6)) } catch {} })()";
+  const app = probe();
+  app.fuelLimit = Infinity;
   for (const code of [growing, "new Uint8Array(1e8)", "'x'.repeat(1e8).split('')"]) {
-    assert.throws(() => run(code), { status: 413, message: /out of memory: .* 64 MiB/ });
+    const expected = { status: 413, message: /out of memory: .* 64 MiB/ };
+    assert.throws(() => app.call("run", { code }), expected);
   }
-  assert.equal(run("new Uint8Array(4e7).length"), "40000000");
+  assert.equal(app.call("run", { code: "new Uint8Array(4e7).length" }), "40000000");
+});
+
+test("a command or job ends at the fuel of a cluster, whatever it catches, but no query", () => {
+  const outOfFuel = (units: number) => ({
+    status: 413,
+    error: "TOO_LARGE",
+    message: new RegExp(`its ${units} units of fuel; nothing was changed.* job.* fuelLimit`),
+  });
+  const app = probe();
+  assert.throws(() => app.call("fill", { count: 200 }), outOfFuel(10_000_000));
+  assert.deepEqual(app.select("numbers"), []);
+  const rounds = "(() => { for (let round = 0; round < 1e5; round++); })()";
+  assert.equal(app.call("peek", { code: rounds }), "undefined");
+
+  // The default module has the fuel that it asks for.
+  app.fuelLimit = Infinity;
+  app.call("fill", { count: 200 });
+  assert.ok(app.fuelUsed > 10_000_000);
+  const endless = "(() => { for (;;) try { for (;;); } catch {} })()";
+  assert.throws(() => app.call("run", { code: endless }), outOfFuel(100_000_000));
+
+  app.call("defer", { id: 1 });
+  app.fuelLimit = 50_000;
+  assert.throws(() => app.advance(1000), outOfFuel(50_000));
+});
+
+test("a command has the size that a cluster allows", () => {
+  assert.throws(() => run(" ".repeat(1 << 20)), { status: 413, message: /bytes of a command/ });
 });
 
 test("each function and class that a service can name is there, or the build refuses it", () => {
