@@ -2,7 +2,7 @@
 // then has nothing to parse or to start.
 
 import fs from "node:fs";
-import { Reader, Writer } from "../testing/bytes.ts";
+import { Writer, withSections } from "../testing/bytes.ts";
 import { DESCRIPTION_SECTION } from "../testing/description.ts";
 import type { Bundle } from "./bundle.ts";
 import { BuildError } from "./error.ts";
@@ -101,12 +101,7 @@ function withMemory(module: Uint8Array, memory: Uint8Array, description: Uint8Ar
     [SECTION.dataCount, new Writer().unsigned(segments.length)],
   ]);
 
-  const input = new Reader(module);
-  const out = new Writer().raw(input.raw(8));
-  while (!input.isDone) {
-    const [id, content] = [input.byte(), input.bytes()];
-    out.byte(id).bytes(replaced.get(id)?.finish() ?? content);
-  }
+  const out = withSections(module, (id, content) => replaced.get(id)?.finish() ?? content);
   const custom = new Writer().text(DESCRIPTION_SECTION).raw(description);
   return out.byte(SECTION.custom).bytes(custom.finish()).finish();
 }

@@ -34,31 +34,35 @@ export class Writer {
     return this.bytes(Buffer.from(text));
   }
 
-  finish(): Uint8Array {
+  finish(): Uint8Array<ArrayBuffer> {
     return Buffer.concat(this.#parts);
   }
 }
 
 export class Reader {
-  #rest: Uint8Array;
+  readonly #bytes: Uint8Array;
+  position = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#rest = bytes;
+    this.#bytes = bytes;
   }
 
   get isDone(): boolean {
-    return this.#rest.length === 0;
+    return this.position >= this.#bytes.length;
   }
 
   raw(length: number): Uint8Array {
-    if (length > this.#rest.length) throw new RangeError("the bytes end in the middle of an item");
-    const bytes = this.#rest.subarray(0, length);
-    this.#rest = this.#rest.subarray(length);
-    return bytes;
+    return this.#bytes.subarray(this.#pass(length), this.position);
   }
 
   byte(): number {
-    return this.raw(1)[0] ?? 0;
+    return this.#bytes[this.#pass(1)] ?? 0;
+  }
+
+  /** Reads an unsigned number faster than `unsigned` does, and rounds a large one. */
+  number(): number {
+    const byte = this.byte();
+    return byte < 0x80 ? byte : (byte & 0x7f) + this.number() * 0x80;
   }
 
   unsigned(): bigint {
@@ -72,7 +76,7 @@ export class Reader {
   }
 
   bytes(): Uint8Array {
-    return this.raw(Number(this.unsigned()));
+    return this.raw(this.number());
   }
 
   text(): string {
@@ -80,6 +84,27 @@ export class Reader {
   }
 
   list<T>(item: () => T): T[] {
-    return Array.from({ length: Number(this.unsigned()) }, item);
+    return Array.from({ length: this.number() }, item);
   }
+
+  /** Moves past some bytes, and returns the position of the first. */
+  #pass(length: number): number {
+    this.position += length;
+    if (this.position > this.#bytes.length) throw new RangeError("the bytes end within an item");
+    return this.position - length;
+  }
+}
+
+/** Copies a module of WebAssembly, with the content that `change` returns for each section. */
+export function withSections(
+  module: Uint8Array,
+  change: (id: number, content: Uint8Array) => Uint8Array,
+): Writer {
+  const input = new Reader(module);
+  const out = new Writer().raw(input.raw(8));
+  while (!input.isDone) {
+    const id = input.byte();
+    out.byte(id).bytes(change(id, input.bytes()));
+  }
+  return out;
 }

@@ -19,6 +19,9 @@ interface DescribedType {
 export interface Description {
   name: string;
   schema: number;
+  serves: number[];
+  /** The fuel that the service asks for. */
+  fuel?: number | string | null;
   types: DescribedType[];
   calls: { name: string; result: number }[];
   topics: { name: string; event: number }[];

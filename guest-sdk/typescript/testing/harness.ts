@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import type { Call } from "../src/service.ts";
 import { Reader, Writer } from "./bytes.ts";
+import { withCounter } from "./counting.ts";
 import { columnsOf, type Description, descriptionOf, jsonOf, typedValue } from "./description.ts";
 import { Instance, Refusal, type Surroundings, type User } from "./instance.ts";
 import { bytesOf, MemoryStore } from "./store.ts";
@@ -16,6 +17,8 @@ const BUILT = new URL("../../target/module.core.wasm", import.meta.url);
 /** The number of jobs or of steps after which a loop counts as endless. */
 const STEPS_MAX = 100_000;
 const INDEX_STEP_ROWS = 256;
+/** The fuel that a service asks for by default, and the most that it gets beside another module. */
+const [DEFAULT_FUEL, BESIDE_FUEL] = [100_000_000, 10_000_000];
 
 const HOST: User = { id: 0n, name: "", roles: [], privileges: "all" };
 const ROOT: User = { id: 1n, name: "root", roles: [], privileges: "all" };
@@ -103,13 +106,21 @@ function readAnswer(input: Reader): [number, unknown] {
 
 /**
  * A module with its rows and jobs, in memory. `Exports` is `typeof import("./service.ts")`, from
- * which `call` gets its types. The harness counts no fuel.
+ * which `call` gets its types.
  */
 export class Harness<Exports = AnyCalls> {
   /** The time of the next call. It moves only if a test sets it, or calls `advance`. */
   now: Date = new Date("2030-01-01T00:00:00Z");
   /** The user of the next call. At first it is root, who has all privileges. */
   caller: User = ROOT;
+  /**
+   * The most fuel of a command or job: at first that of a module beside the default one. Set it to
+   * the cluster's `module_fuel`, or to `Infinity` for the default module. The service's own
+   * `limits.fuel` holds too.
+   */
+  fuelLimit: number = BESIDE_FUEL;
+  /** The fuel that the last command or job has used. */
+  fuelUsed = 0;
   /** The live events so far. */
   readonly events: LiveEvent[] = [];
   /** The lines that the module has written with `console`. They also go to the test's console. */
@@ -168,7 +179,9 @@ export class Harness<Exports = AnyCalls> {
     const [request, caller] = [requestOf(name, args), this.caller];
     const run = (dependencies: Dependencies): unknown => {
       try {
-        const { isCommand, bytes } = this.#run(caller, (it) => it.evaluate(request), dependencies);
+        const { isCommand, bytes } = this.#run(caller, (it) => it.evaluate(request), {
+          dependencies,
+        });
         return isCommand ? unwatchable(name) : this.#resultOf(name, bytes);
       } catch (error) {
         if (error instanceof CallError) return error;
@@ -235,8 +248,10 @@ export class Harness<Exports = AnyCalls> {
     }
     [this.#module, this.#description] = load(file);
 
-    const [from, { schema }] = [this.#schema, this.#description];
-    if (from !== schema) this.#pages((it, cursor) => [null, it.migrate(from, cursor)]);
+    // While the old version serves, the host converts fewer rows at once if the fuel runs out.
+    const [from, { schema, serves }] = [this.#schema, this.#description];
+    const fuel = serves.includes(from) ? Infinity : this.#requestedFuel;
+    if (from !== schema) this.#pages((it, cursor) => [null, it.migrate(from, cursor)], fuel);
     this.#schema = schema;
     for (const tag of indexTags()) {
       const step = (cursor: Uint8Array | undefined): Uint8Array =>
@@ -269,6 +284,10 @@ export class Harness<Exports = AnyCalls> {
     return BigInt(this.now.getTime()) * 1000n;
   }
 
+  get #requestedFuel(): number {
+    return Number(this.#description.fuel ?? DEFAULT_FUEL);
+  }
+
   #resultOf(name: string, reply: Uint8Array): unknown {
     const input = new Reader(reply);
     // The version of the reply and the kind of its body come first.
@@ -286,12 +305,13 @@ export class Harness<Exports = AnyCalls> {
 
   #pages<T>(
     read: (instance: Instance, cursor: Uint8Array | undefined) => [T, Uint8Array | undefined],
+    fuel = Infinity,
   ): T[] {
     const pages: T[] = [];
     let cursor: Uint8Array | undefined;
     do {
       if (pages.length === STEPS_MAX) throw new Error(`no end after ${STEPS_MAX} steps`);
-      const [page, next] = this.#run(this.caller, (instance) => read(instance, cursor));
+      const [page, next] = this.#run(this.caller, (instance) => read(instance, cursor), { fuel });
       pages.push(page);
       cursor = next;
     } while (cursor);
@@ -302,13 +322,26 @@ export class Harness<Exports = AnyCalls> {
   #runEntry<T>(caller: User, call: (instance: Instance) => T): T {
     for (const query of this.#watched) query.refresh();
     this.#lsn++;
-    const result = this.#run(caller, call);
+    const counted = (instance: Instance): T => {
+      try {
+        return call(instance);
+      } finally {
+        this.fuelUsed = instance.fuelUsed;
+      }
+    };
+    const result = this.#run(caller, counted, {
+      fuel: Math.min(this.fuelLimit, this.#requestedFuel),
+    });
     for (const query of this.#watched) query.refresh();
     return result;
   }
 
   /** Runs one call in a new instance. If it fails, its changes and events are dropped. */
-  #run<T>(caller: User, call: (instance: Instance) => T, dependencies?: Dependencies): T {
+  #run<T>(
+    caller: User,
+    call: (instance: Instance) => T,
+    { dependencies, fuel = Infinity }: Partial<Surroundings> = {},
+  ): T {
     const events: LiveEvent[] = [];
     const around: Surroundings = {
       store: this.#store,
@@ -319,6 +352,7 @@ export class Harness<Exports = AnyCalls> {
         .update(String(this.#seeds++))
         .digest(),
       caller,
+      fuel,
       accounts: this.#accounts,
       dependencies,
       emit: (topic, body) => events.push(this.#eventOf(topic, new Reader(body))),
@@ -334,7 +368,7 @@ export class Harness<Exports = AnyCalls> {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       const [status, body] = readAnswer(
-        new Reader(new Instance(this.#module, around).httpFailure(error)),
+        new Reader(new Instance(this.#module, { ...around, fuel: Infinity }).httpFailure(error)),
       );
       const failed = new CallError(status, body as ConstructorParameters<typeof CallError>[1]);
       // The host, and not the module, gives an abort its status.
@@ -352,12 +386,18 @@ export class Harness<Exports = AnyCalls> {
   }
 }
 
+/** The last file that was loaded, and its module. Most tests load the same one. */
+let loaded: { bytes: Buffer; module: WebAssembly.Module } | undefined;
+
 function load(file: string | URL): [WebAssembly.Module, Description] {
   if (file === BUILT && !fs.existsSync(file)) {
     throw new Error(
       "the module is not built; `npm test` builds it first, and so does `npm run build`",
     );
   }
-  const module = new WebAssembly.Module(fs.readFileSync(file));
-  return [module, descriptionOf(module)];
+  const bytes = fs.readFileSync(file);
+  if (!loaded?.bytes.equals(bytes)) {
+    loaded = { bytes, module: new WebAssembly.Module(withCounter(bytes)) };
+  }
+  return [loaded.module, descriptionOf(loaded.module)];
 }

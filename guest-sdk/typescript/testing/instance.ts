@@ -2,6 +2,7 @@
 // are those of the canonical ABI of WebAssembly's component model.
 
 import { Reader, Writer } from "./bytes.ts";
+import { FUEL_EXPORT } from "./counting.ts";
 import { bytesOf, keyOf, type MemoryStore } from "./store.ts";
 import type { Dependencies } from "./watch.ts";
 
@@ -12,7 +13,16 @@ const LIMITS = {
   jobKey: 1 << 10,
   jobPayload: 64 << 10,
   changes: 1024,
+  command: 1 << 20,
+  page: 256 << 10,
 };
+
+/** The prices of `guest-sdk/wire/src/fuel.rs`. Each byte that an import moves costs one unit. */
+const [CALL, SEEK, ROW, WRITE, JOB] = [400, 6000, 600, 4000, 22_000];
+/** The fuel that the functions of an interface cost beyond `CALL`. The store's functions differ. */
+const INTERFACE_FUEL: Record<string, number> = { accounts: SEEK, events: WRITE, jobs: JOB };
+/** A traced line costs at least as much as this many bytes. */
+const LINE_BYTES = 1 << 10;
 
 /** A user of a test. */
 export interface User {
@@ -30,6 +40,8 @@ export interface Surroundings {
   schema: number;
   seed: Uint8Array;
   caller: User;
+  /** The fuel of the call, which may be `Infinity`. */
+  fuel: number;
   /** The numbers of all users and roles, by `'name'@'%'` and by name. */
   accounts: ReadonlyMap<string, bigint>;
   emit(topic: string, body: Uint8Array): void;
@@ -60,6 +72,9 @@ type Export = (...values: (number | bigint)[]) => number;
 export class Instance {
   readonly #exports: WebAssembly.Exports;
   readonly #around: Surroundings;
+  readonly #fuelLeft: WebAssembly.Global;
+  readonly #granted: bigint;
+  #movedBytes = 0;
   #panic: string | undefined;
 
   constructor(module: WebAssembly.Module, around: Surroundings) {
@@ -70,10 +85,20 @@ export class Instance {
       ...this.#otherImports(),
     };
     const imports: WebAssembly.Imports = {};
-    for (const { module: name } of WebAssembly.Module.imports(module)) {
-      imports[name] = known[name.replace(/^.*\/|@.*$/g, "")] ?? {};
+    for (const { module: from, name } of WebAssembly.Module.imports(module)) {
+      const group = from.replace(/^.*\/|@.*$/g, "");
+      imports[from] ??= {};
+      imports[from][name] = this.#paid(known[group]?.[name] as Export, INTERFACE_FUEL[group]);
     }
     this.#exports = new WebAssembly.Instance(module, imports).exports;
+
+    this.#granted = BigInt(Math.floor(Math.min(around.fuel, Number.MAX_SAFE_INTEGER)));
+    this.#fuelLeft = this.#exports[FUEL_EXPORT] as WebAssembly.Global;
+    this.#fuelLeft.value = this.#granted;
+  }
+
+  get fuelUsed(): number {
+    return Number(this.#granted - this.#fuelLeft.value);
   }
 
   /** Returns the reply to a request, or the command that it has become. */
@@ -84,6 +109,7 @@ export class Instance {
   }
 
   apply(command: Uint8Array): Uint8Array {
+    checkLimit(command.length, LIMITS.command, "the bytes of a command");
     return this.#listAt(this.#result("apply", ...this.#pass(command)));
   }
 
@@ -117,11 +143,39 @@ export class Instance {
     return this.#listAt(this.#call("http-failure", code, ...texts));
   }
 
+  #pay(units: number): void {
+    this.#fuelLeft.value -= BigInt(units);
+  }
+
+  /** Returns an import that pays for its call, and for the bytes that it takes and gives. */
+  #paid(work: Export, units = 0): Export {
+    return (...values) => {
+      const movedBefore = this.#movedBytes;
+      const result = work(...values);
+      this.#pay(CALL + units + this.#movedBytes - movedBefore);
+      return result;
+    };
+  }
+
+  #checkFuel(): void {
+    if (this.#fuelLeft.value > 0n) return;
+    throw new Refusal(
+      1153,
+      "08S01",
+      `the call used up its ${this.#granted} units of fuel; nothing was changed. Do less in one ` +
+        "call, and leave the rest to a job. For a cluster's default module, set fuelLimit of the " +
+        "Harness to Infinity; then only limits.fuel of the service holds",
+    );
+  }
+
   #call(name: string, ...values: (number | bigint)[]): number {
     try {
-      return (this.#exports[`quorate:machine/machine@0.1.0#${name}`] as Export)(...values);
+      const result = (this.#exports[`quorate:machine/machine@0.1.0#${name}`] as Export)(...values);
+      this.#checkFuel();
+      return result;
     } catch (error) {
       if (!(error instanceof WebAssembly.RuntimeError || error instanceof RangeError)) throw error;
+      this.#checkFuel();
       throw new Refusal(1815, "HY000", `the module aborted: ${this.#panic ?? error.message}`);
     }
   }
@@ -139,6 +193,7 @@ export class Instance {
   }
 
   #bytes(start: number, length: number): Uint8Array {
+    this.#movedBytes += length;
     return new Uint8Array(this.#view.buffer, start, length).slice();
   }
 
@@ -158,6 +213,7 @@ export class Instance {
   #pass(bytes: Uint8Array, itemBytes = 1): [number, number] {
     const start = (this.#exports.cabi_realloc as Export)(0, 0, itemBytes, bytes.length);
     new Uint8Array(this.#view.buffer).set(bytes, start);
+    this.#movedBytes += bytes.length;
     return [start, bytes.length / itemBytes];
   }
 
@@ -185,6 +241,7 @@ export class Instance {
   #storeImports(): WebAssembly.ModuleImports {
     const { store } = this.#around;
     const get = (key: string): Uint8Array | undefined => this.#recorded(() => store.get(key));
+    const rowBytes = (key: string): number => key.length + (store.get(key)?.length ?? 0);
     const bound = (start: number, length: number): string => keyOf(this.#bytes(start, length));
     const key = (start: number, length: number): string => {
       checkLimit(length, LIMITS.key, "the bytes of a key");
@@ -195,21 +252,31 @@ export class Instance {
       string,
     ] => [bound(low, lowBytes), bound(high, highBytes)];
     return {
-      get: (start: number, length: number, out: number) =>
-        this.#putOption(out, get(key(start, length))),
+      get: (start: number, length: number, out: number) => {
+        this.#pay(SEEK);
+        this.#putOption(out, get(key(start, length)));
+      },
       "get-many": (start: number, length: number, out: number) => {
         const [keys, values] = [new Reader(this.#bytes(start, length)), new Writer()];
-        while (!keys.isDone) values.optionalBytes(get(keyOf(keys.bytes())));
+        while (!keys.isDone) {
+          this.#pay(SEEK);
+          values.optionalBytes(get(keyOf(keys.bytes())));
+        }
         this.#putList(out, values.finish());
       },
       put: (start: number, length: number, value: number, valueBytes: number) => {
         checkLimit(valueBytes, LIMITS.value, "the bytes of a row");
+        this.#pay(WRITE);
         store.set(key(start, length), this.#bytes(value, valueBytes));
       },
-      delete: (start: number, length: number) => store.set(key(start, length), undefined),
+      delete: (start: number, length: number) => {
+        this.#pay(WRITE);
+        store.set(key(start, length), undefined);
+      },
       "delete-range": (...values: number[]) => {
         const [rowsMax = 0, out = 0] = values.slice(4);
         const [keys, hasMore] = store.keys(...range(values), false, rowsMax >>> 0);
+        this.#pay(keys.reduce((sum, found) => sum + ROW + WRITE + rowBytes(found), SEEK));
         for (const found of keys) store.set(found, undefined);
         this.#view.setBigUint64(out, BigInt(keys.length), true);
         this.#putOption(out + 8, hasMore ? bytesOf(`${keys.at(-1)}\0`) : undefined);
@@ -217,7 +284,15 @@ export class Instance {
       scan: (...values: number[]) => {
         const [reverse, rowsMax = 0, out = 0] = values.slice(4);
         const ends = range(values);
-        const [keys, hasMore] = this.#recorded(() => store.keys(...ends, reverse === 1, rowsMax));
+        const [all, hasRest] = this.#recorded(() => store.keys(...ends, reverse === 1, rowsMax));
+        let bytes = 0;
+        const keys = all.filter((found, at) => {
+          bytes += rowBytes(found);
+          return at === 0 || bytes <= LIMITS.page;
+        });
+        const hasMore = hasRest || keys.length < all.length;
+        this.#pay(SEEK + ROW * keys.length);
+
         const pairs = new Writer();
         for (const found of keys) pairs.bytes(bytesOf(found)).bytes(get(found) ?? bytesOf(""));
         this.#putList(out, pairs.finish());
@@ -304,6 +379,7 @@ export class Instance {
       },
       trace: {
         line: (_level: number, start: number, length: number) => {
+          this.#pay(Math.max(LINE_BYTES - length, 0));
           const line = this.#text(start, length);
           if (line.startsWith("panicked at ")) this.#panic = line;
           else trace(line);
