@@ -4,7 +4,7 @@
 //! it, who could read all rows anyway, by a module of their own.
 
 use quorate_sql::SystemPrivilege;
-use quorate_wire::{Failure, Rows, Value};
+use quorate_wire::{Failure, Rows, Value, fuel};
 
 use super::order::Order;
 use crate::backend::{Services, blocking};
@@ -28,7 +28,8 @@ impl Services {
         if rejection == Rejection::OutOfFuel
             && let Some(active) = view.module(context.module.as_deref())
         {
-            let advice = quorate_wire::fuel::advice(view.limits_of(active).fuel, active.is_beside);
+            let advise = if active.module.is_script() { script_advice } else { fuel::advice };
+            let advice = advise(view.limits_of(active).fuel, active.is_beside);
             failure.message = format!("{}. {advice}", failure.message);
         }
         // The reason comes last, because MySQL's clients cut a message at 512 bytes.
@@ -137,6 +138,22 @@ impl Services {
     fn sees_panics(&self, context: &StatementContext) -> bool {
         sees_panics(&self.cluster.machine().view(), &context.caller)
     }
+}
+
+/// Returns the words for a script that has used up `limit`. Those of the SDK are about Rust.
+fn script_advice(limit: u64, is_beside: bool) -> String {
+    let mut advice = format!(
+        "A command of this module has {limit} units of fuel. Do less in one command, and leave \
+         the rest to a job. In `npm test`, fuelUsed of the Harness shows the cost"
+    );
+    if is_beside && (fuel::BESIDE_MAX..fuel::RAISED_MAX).contains(&limit) {
+        advice += &format!(
+            ". An operator can allow up to {} units: ADMIN SET FRONTEND CONFIG ('module_fuel' = \
+             'NAME=UNITS')",
+            fuel::RAISED_MAX
+        );
+    }
+    advice
 }
 
 /// Returns whether a caller may get the texts of panics.

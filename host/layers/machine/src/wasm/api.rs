@@ -35,21 +35,20 @@ impl Needs {
     }
 }
 
-/// Returns the names of the tables with a function `visible` in a service in TypeScript. The SDK of
-/// release 0.6.0 has them only in the section for its test harness.
-pub(super) fn visible_script_tables(component: &[u8]) -> BTreeSet<String> {
+/// Returns the names of the tables with a function `visible`, if this is a service in TypeScript.
+/// The SDK of release 0.6.0 has them only in the section for its test harness.
+pub(super) fn visible_script_tables(component: &[u8]) -> Option<BTreeSet<String>> {
     let mut payloads = Parser::new(0).parse_all(component).map_while(Result::ok);
     let description = payloads.find_map(|payload| match payload {
         Payload::CustomSection(section) if section.name() == SCRIPT_SECTION => {
             serde_json::from_slice::<serde_json::Value>(section.data()).ok()
         }
         _ => None,
-    });
+    })?;
 
-    let description = description.unwrap_or_default();
     let tables = description["tables"].as_array().into_iter().flatten();
     let visible = tables.filter(|table| table["visible"].is_number());
-    visible.filter_map(|table| table["name"].as_str().map(str::to_owned)).collect()
+    Some(visible.filter_map(|table| table["name"].as_str().map(str::to_owned)).collect())
 }
 
 /// Checks the interface of a module with these imports. The error is the reason why it cannot be

@@ -157,8 +157,8 @@ pub(super) struct Compiled {
     pub limiter: Arc<ReadLimiter>,
     /// True if the component imports the interface `space`.
     pub declares_room: bool,
-    /// The tables of a guarded service in TypeScript that have a function `visible`.
-    visible_script_tables: BTreeSet<String>,
+    /// For a service in TypeScript, the tables that have a function `visible`.
+    visible_script_tables: Option<BTreeSet<String>>,
     /// Idle instances on the read engine.
     pub idle: Idle,
 }
@@ -194,12 +194,21 @@ impl Module {
         self.api.as_ref()
     }
 
+    /// Returns whether this is a service in TypeScript.
+    pub fn is_script(&self) -> bool {
+        self.visible_script_tables().is_some()
+    }
+
+    fn visible_script_tables(&self) -> Option<&BTreeSet<String>> {
+        let Code::Component(compiled) = &self.code else { return None };
+        compiled.visible_script_tables.as_ref()
+    }
+
     /// Returns whether a relation is a table of a service that does not say who may read its rows.
     pub fn is_unfiltered_table(&self, name: &str) -> bool {
         let Some(api) = &self.api else { return false };
-        let is_filtered_by_script = matches!(
-            &self.code, Code::Component(compiled) if compiled.visible_script_tables.contains(name)
-        );
+        let is_filtered_by_script = self.description.guarded
+            && self.visible_script_tables().is_some_and(|tables| tables.contains(name));
         api.tables.iter().any(|table| table.name == name)
             && !api.visible_tables.contains_key(name)
             && !is_filtered_by_script
@@ -373,11 +382,8 @@ impl Module {
         let name = full_name(&description);
         let (idle, limiter) = (Idle::new(&limiter.idle, &name), Arc::clone(limiter));
         let declares_room = imports.iter().any(|name| name.starts_with(SPACE));
-        let visible_script_tables = if description.guarded && api.is_some() {
-            super::api::visible_script_tables(bytes)
-        } else {
-            BTreeSet::new()
-        };
+        let visible_script_tables =
+            if api.is_some() { super::api::visible_script_tables(bytes) } else { None };
         let compiled =
             Compiled { apply, read, limiter, declares_room, visible_script_tables, idle };
         let code = Code::Component(Box::new(compiled));
