@@ -92,8 +92,9 @@ fn proposal(
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
         let mut reply = AwaitedReply::new(cluster.machine());
         let on_open = |request| reply.expect(request);
+        let proposer = node.proposer();
         let proposed =
-            node.proposer().propose_or_give_up(&caller, action, room, deadline, give_up, on_open);
+            proposer.propose_or_give_up(&caller, action, room, deadline, give_up, on_open);
         let (lsn, outcome) = proposed.await?;
         Ok((lsn, reply.completed(lsn, outcome, deadline.into_std()).await))
     }

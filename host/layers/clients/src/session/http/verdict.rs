@@ -56,7 +56,7 @@ impl Verdict {
     pub fn of_status(status: u16) -> Self {
         match status {
             ..400 => Self::Final,
-            400..500 | 501 => Self::Refused,
+            400..=499 | 501 => Self::Refused,
             503 => Self::Retry,
             _ => Self::Unknown,
         }
