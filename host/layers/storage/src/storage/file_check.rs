@@ -94,12 +94,7 @@ pub fn check_table_list(folder: &Path) -> Result<(), DiskError> {
     if before.is_some() && current().is_some_and(|now| Some(now) != before) {
         return Ok(());
     }
-
-    let mut found = DiskError::from_rocks(folder, &error);
-    if before.is_some_and(|name| matches!(folder.join(name.trim_end()).try_exists(), Ok(false))) {
-        found.kind = StorageErrorKind::Damage;
-    }
-    Err(found)
+    Err(DiskError::from_rocks(folder, &error))
 }
 
 impl DiskError {

@@ -10,7 +10,6 @@
 //! The fence file is left out: it has two copies, which the log keeps overwriting. All calls block.
 
 use std::fs::File;
-use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
@@ -165,14 +164,8 @@ fn check_snapshot_file(snapshot: &dyn StoredSnapshot, number: usize) -> Result<u
 
 /// Fails if a file of `key=value` lines is there and damaged.
 fn check_text(folder: &Path, name: &str) -> Result<u64, DiskError> {
-    let reason = match read_lines(folder, name) {
-        Err(DirectoryError::Damaged { reason, .. }) => reason,
-        Err(DirectoryError::Unreadable { source, .. })
-            if source.kind() == io::ErrorKind::InvalidData =>
-        {
-            source.to_string()
-        }
-        _ => return Ok(0),
+    let Err(DirectoryError::Damaged { reason, .. }) = read_lines(folder, name) else {
+        return Ok(0);
     };
     Err(DiskError::new(StorageErrorKind::Damage, folder.join(name), reason))
 }
