@@ -299,6 +299,7 @@ impl HostCommand {
     pub fn check_level(&self, in_force: Level) -> Result<(), Failure> {
         in_force.require(match self {
             Self::MarkShipped { .. } => Feature::ShippedMarks,
+            Self::Alter(MembershipChange::Replace { .. }) => Feature::Replacements,
             Self::Beside { .. }
             | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
             | Self::Account(AccountCommand::GrantModule { .. }) => Feature::ModulesBeside,

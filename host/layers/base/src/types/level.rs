@@ -128,6 +128,8 @@ pub enum Feature {
     JobsWaitAfterLeap,
     /// A command that finds its entry full is left for a later one, and its rows have a limit.
     BoundedEntries,
+    /// One command replaces a frontend that has lost its log.
+    Replacements,
 }
 
 impl Feature {
@@ -160,6 +162,7 @@ impl Feature {
             | Self::NarrowPrivileges
             | Self::KeyHorizons
             | Self::BoundedEntries
+            | Self::Replacements
             | Self::CallOrder
             | Self::CautiousSwaps
             | Self::JobsWaitAfterLeap => Level::TENTH,

@@ -91,6 +91,17 @@ pub enum MembershipChange {
         /// The SHA-256 of the token.
         sha256: [u8; 32],
     },
+    /// Drops a frontend and registers its address and role with a new id, the LSN of this command.
+    /// After two commands with a crash between them, it would look as if an operator had dropped
+    /// it.
+    Replace {
+        /// The old id.
+        node: NodeId,
+        /// See [`MembershipChange::AddWithToken`].
+        sha256: [u8; 32],
+        /// See [`MembershipChange::AddWithToken`].
+        valid_seconds: u64,
+    },
 }
 codec!(enum MembershipChange {
     0 = Add(frontends),
@@ -100,6 +111,7 @@ codec!(enum MembershipChange {
     4 = Join { node, ports, version, join_nonce },
     5 = AddWithToken { frontends, sha256, valid_seconds },
     6 = JoinWithToken { node, ports, version, join_nonce, sha256 },
+    7 = Replace { node, sha256, valid_seconds },
 });
 
 /// The source of a new address in [`MembershipChange::Move`].
@@ -177,6 +189,10 @@ mod tests {
                     sha256: [7; 32],
                 },
                 [&b"\x06\x03\x01\x02\x03\x011\x09"[..], &[7; 32]].concat(),
+            ),
+            (
+                MembershipChange::Replace { node: NodeId(3), sha256: [7; 32], valid_seconds: 3600 },
+                [&[7, 3][..], &[7; 32], b"\x90\x1c"].concat(),
             ),
         ];
         for (change, expected) in changes {

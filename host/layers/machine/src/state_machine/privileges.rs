@@ -35,6 +35,7 @@ pub fn needed(command: &HostCommand) -> Access {
         HostCommand::Alter(
             MembershipChange::Join { .. }
             | MembershipChange::JoinWithToken { .. }
+            | MembershipChange::Replace { .. }
             | MembershipChange::Move { source: MoveSource::Frontend | MoveSource::Witness, .. },
         ) => Access::Host,
         HostCommand::Alter(

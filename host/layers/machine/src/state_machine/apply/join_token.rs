@@ -19,15 +19,19 @@ impl Host<'_> {
         valid_seconds: u64,
     ) -> Result<u64, Halt> {
         let count = self.add_frontends(frontends)?;
+        // The new ids are the LSNs up to this one.
+        for node in (self.context.lsn.0 + 1 - count..=self.context.lsn.0).map(NodeId) {
+            self.put_join_token(node, sha256, valid_seconds);
+        }
+        Ok(count)
+    }
+
+    pub fn put_join_token(&mut self, node: NodeId, sha256: [u8; 32], valid_seconds: u64) {
         let valid_us = valid_seconds.saturating_mul(1_000_000);
         let expires_us = self.context.time_us.saturating_add(valid_us);
         let token = JoinToken { sha256, expires_us };
-        // The new ids are the LSNs up to this one.
-        for node in (self.context.lsn.0 + 1 - count..=self.context.lsn.0).map(NodeId) {
-            self.put(keys::join_token(node), token.pack());
-            self.registry.join_tokens.insert(node, token);
-        }
-        Ok(count)
+        self.put(keys::join_token(node), token.pack());
+        self.registry.join_tokens.insert(node, token);
     }
 
     /// Lets a frontend join (see [`enter`](Self::enter)) if it may. `sha256` is the hash of the

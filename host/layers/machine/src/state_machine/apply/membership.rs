@@ -49,6 +49,11 @@ impl Host<'_> {
             MembershipChange::JoinWithToken { node, ports, version, join_nonce, sha256 } => {
                 self.join_with_token((node, ports, version, join_nonce), Some(sha256))
             }
+            MembershipChange::Replace { node, sha256, valid_seconds } => {
+                let id = self.replace_frontend(node)?;
+                self.put_join_token(id, sha256, valid_seconds);
+                Ok(1)
+            }
         }
     }
 
@@ -103,6 +108,21 @@ impl Host<'_> {
         }
         leaving.iter().for_each(|node| self.drop_frontend(*node));
         Ok(leaving.len() as u64)
+    }
+
+    /// Returns the new id. The old one keeps its vote until the others have a majority without it.
+    fn replace_frontend(&mut self, node: NodeId) -> Result<NodeId, Halt> {
+        let Some(old) = self.registry.frontends.get(&node) else {
+            return Err(refuse_change(format!("frontend [{node}] not found")));
+        };
+        let new = Frontend::new(old.kind, old.host.clone(), old.edit_log_port);
+        let id = NodeId(self.context.lsn.0);
+        self.check_id(id, Some(node))?;
+        self.check_shrink(&BTreeSet::from([node]), Lsn(0), true)?;
+
+        self.drop_frontend(node);
+        self.register(id, new);
+        Ok(id)
     }
 
     /// Changes the address of a frontend. If another frontend reported the change, a frontend that

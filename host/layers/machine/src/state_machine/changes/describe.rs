@@ -76,6 +76,9 @@ pub fn describe_command(
                 json!({ "role": kind.name(), "addresses": addresses, "force": force }),
             )
         }
+        HostCommand::Alter(MembershipChange::Replace { node, .. }) => {
+            ("replace_frontend", json!({ "frontend": known(*node, registry), "node": lsn.0 }))
+        }
         HostCommand::Alter(MembershipChange::Move { node, to, .. }) => {
             ("move_frontend", json!({ "frontend": known(*node, registry), "to": to.to_string() }))
         }

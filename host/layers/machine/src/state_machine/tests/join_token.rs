@@ -3,8 +3,8 @@
 use crate::state_machine::tests::cluster::Cluster;
 use crate::state_machine::tests::support::*;
 use crate::types::{
-    AccountCommand, AccountName, Frontend, FrontendKind, HostCommand, MembershipChange, NodeId,
-    Outcome, Ports, Verifier,
+    AccountCommand, AccountName, Frontend, FrontendKind, HostCommand, Level, Levels,
+    MembershipChange, NodeId, Outcome, Ports, Verifier,
 };
 
 const TOKEN: [u8; 32] = [7; 32];
@@ -66,4 +66,30 @@ fn a_token_is_good_for_one_frontend_and_an_hour_and_a_lost_answer_does_no_harm()
     let late = add(&mut cluster, "h3");
     cluster.log.time_us += HOUR_US;
     assert!(refusal(&join(&mut cluster, late, 3, Some(TOKEN))).contains("has expired"));
+}
+
+#[test]
+fn one_command_gives_a_frontend_a_new_id_and_a_token_but_brings_no_dropped_one_back() {
+    let replace = |node| {
+        HostCommand::Alter(MembershipChange::Replace { node, sha256: [8; 32], valid_seconds: 60 })
+    };
+    let mut cluster = Cluster::founded();
+    assert!(refusal(&cluster.host(replace(NodeId(1)))).contains("needs level 10"));
+    cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
+    let raise = HostCommand::ChangeEpoch { from: Level::FIRST, to: Level::TENTH };
+    assert_eq!(affected(&cluster.host(raise)), 1);
+    assert!(refusal(&cluster.host(replace(NodeId(1)))).contains("the last follower"));
+
+    close(&mut cluster);
+    let old = add(&mut cluster, "h2");
+    assert_eq!(affected(&cluster.host(replace(old))), 1);
+    let new = NodeId(cluster.log.lsn().0);
+    let view = cluster.node.machine.view();
+    assert!(view.frontend(old).is_none());
+    let registered = view.frontend(new).unwrap();
+    assert_eq!((registered.host.as_str(), registered.kind), ("h2", FrontendKind::Observer));
+    assert!(refusal(&join(&mut cluster, new, 2, Some(TOKEN))).contains("wrong or has expired"));
+    assert_eq!(affected(&join(&mut cluster, new, 2, Some([8; 32]))), 1);
+
+    assert!(refusal(&cluster.host(replace(old))).contains("not found"));
 }

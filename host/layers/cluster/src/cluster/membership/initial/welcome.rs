@@ -17,7 +17,9 @@ use crate::cluster::{COMMAND_TIMEOUT, Operations};
 use crate::config::MemberSettings;
 use crate::proto::cluster::{JoinRequest, SurveyRequest};
 use crate::state_machine::{FOLLOWERS_MAX, MachineView};
-use crate::types::{Address, Caller, Frontend, FrontendKind, Lsn, MembershipChange, NodeId};
+use crate::types::{
+    Address, Caller, Feature, Frontend, FrontendKind, Lsn, MembershipChange, NodeId,
+};
 
 /// Time for which a member must not have answered the leader before it is replaced.
 const SILENT_MIN: Duration = Duration::from_secs(2);
@@ -71,13 +73,23 @@ impl Operations {
             {
                 return Ok(());
             }
+            if old.is_none() && !members.is_set() {
+                return Err(Status::not_found(format!("{address} is not registered")));
+            }
             let is_kept = old.as_ref().is_some_and(|(node, _)| is_kept_observer(&view, *node));
             (old, is_kept)
         };
         self.check_reached(address, request.join_nonce).await?;
+        let sha256: [u8; 32] = Sha256::digest(token(request.join_nonce)).into();
+        let valid_seconds = TOKEN_SECONDS;
         if let Some((node, old)) = old {
             self.check_gone(node, &old).await?;
             crate::logging::warn!("dropping frontend {node}, because {address} has no data");
+            // Without initial members, no leader would add a frontend that is dropped already.
+            if !members.is_set() && cluster.machine().view().level().has(Feature::Replacements) {
+                let change = MembershipChange::Replace { node, sha256, valid_seconds };
+                return self.change(change).await;
+            }
             // The old one keeps its vote until the others have a live majority without it.
             let (kind, addresses) = (old.kind, vec![address.clone()]);
             let change = MembershipChange::Drop { kind, addresses, seen: Lsn(0), force: true };
@@ -91,8 +103,7 @@ impl Operations {
             );
             new.kind = FrontendKind::Observer;
         }
-        let (frontends, sha256) = (vec![new], Sha256::digest(token(request.join_nonce)).into());
-        let valid_seconds = TOKEN_SECONDS;
+        let frontends = vec![new];
         self.change(MembershipChange::AddWithToken { frontends, sha256, valid_seconds }).await
     }
 
