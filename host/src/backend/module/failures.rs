@@ -72,7 +72,13 @@ pub fn rendered(
         return Ok(HttpAnswer::json(500, failure_json(failure)));
     }
     let call = view.read_call_of(active, Caller::root(), deadline, &Cancel::default());
-    active.module.http_failure(call, failure)
+    let mut answer = active.module.http_failure(call, failure)?;
+
+    // The SDK takes this limit for a malformed request. Every other limit has status 413.
+    if errors::MEMORY_LIMIT.is(failure) && answer.status == 400 {
+        answer.status = 413;
+    }
+    Ok(answer)
 }
 
 fn with_code(is_http: bool, code: ErrorCode, failure: Failure) -> Failure {
