@@ -20,7 +20,7 @@ const QUERIES_MAX = 64;
  * @property {number} timeoutMs
  * @property {number} attemptTimeoutMs
  *
- * @typedef {{paths: Record<string, {post?: {parameters: unknown[]}}>}} Description
+ * @typedef {{paths: Record<string, {post?: {parameters?: unknown[]}}>}} Description
  */
 
 /** A call until its end, with the knowledge that its attempts have brought. */
@@ -147,7 +147,8 @@ export class Calls {
 
     // Only a command has a parameter, which is its key.
     const paths = Object.entries(/** @type {Description} */ (answer.result)?.paths ?? {});
-    this.#kinds = new Map(paths.map(([at, it]) => [at.slice(1), it.post?.parameters.length === 0]));
+    const kinds = paths.map(([at, it]) => [at.slice(1), it.post?.parameters?.length === 0]);
+    this.#kinds = new Map(/** @type {[string, boolean][]} */ (kinds));
     for (const call of [...this.#commands.calls]) {
       if (!this.#kinds.has(call.path)) this.#kinds.set(call.path, false);
       if (!this.#kinds.get(call.path)) continue;
