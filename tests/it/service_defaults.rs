@@ -61,7 +61,8 @@ fn stranger(frontend: &Frontend) -> Mariadb {
 fn a_user_without_a_grant_gets_only_the_rows_and_events_that_a_service_gives_to_that_user() {
     let (dir, cluster) = (crate::folder(), Cluster::start(1));
     let (frontend, root) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
-    let project = project_with(dir.path(), "notes", NOTES);
+    let source = NOTES.replace("=> owns(", r#"=> context.may("OPERATE") || owns("#);
+    let project = project_with(dir.path(), "notes", &source);
     for file in [modules::DEPOT_1, &project.component("1.0.0")] {
         frontend.module(&["publish", file]).expect(0, &["activated"]);
     }
@@ -82,6 +83,14 @@ fn a_user_without_a_grant_gets_only_the_rows_and_events_that_a_service_gives_to_
                   WHERE table_name IN ('notes', 'secrets', 'suppliers')";
     assert_eq!(eve.ok(listed).rows(), [["notes"]]);
     assert_eq!(eve.ok("SHOW TABLES FROM depot LIKE 'suppliers'").text, "");
+
+    // A snapshot keeps the rows, but no privilege that has shown them.
+    root.ok("GRANT OPERATE ON SYSTEM TO USER eve");
+    let mut dump = eve.open();
+    dump.run("LOCK TABLES notes.notes READ");
+    assert_eq!(dump.run("SELECT id FROM notes.notes"), "id\n1\n2\n");
+    root.ok("REVOKE OPERATE ON SYSTEM FROM USER eve");
+    assert_eq!(dump.run("SELECT id FROM notes.notes"), "id\n2\n");
 
     root.ok("GRANT USE MODULE ON MODULE depot TO eve; GRANT USE MODULE ON MODULE notes TO eve");
     assert_eq!(eve.ok("SELECT id FROM depot.suppliers").column("id"), ["1"]);
