@@ -247,13 +247,19 @@ impl Snapshot {
         active: &Active,
         work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
     ) -> Result<T, Failure> {
-        let (view, time_us) = match &self.of_transaction {
-            Ok(Some(kept)) if active.has_application_data() => (&kept.view, kept.time_us),
-            _ => (&self.view, self.time_us),
+        let call_on = |view: &MachineView| {
+            view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel)
         };
-        let mut call = view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        let mut call = call_on(&self.view);
         if active.has_application_data() {
-            call.context.time_us = time_us;
+            call.context.time_us = self.time_us;
+            // The caller and the accounts stay the newest, so a revoked role shows no more rows.
+            if let Ok(Some(kept)) = &self.of_transaction {
+                let old = call_on(&kept.view);
+                call.view = old.view;
+                call.context.lsn = old.context.lsn;
+                call.context.time_us = kept.time_us;
+            }
         }
         let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
             Some(evaluator) => {
