@@ -267,7 +267,9 @@ fn allow_digits(part: &mut Value, wide_types: &mut Map<String, Value>) {
         let pattern = format!("^(0|{}{negative})$", digits_up_to(max));
         let text = json!({ "type": "string", "pattern": pattern });
         let forms = [schema(&Shape::Integer { min, max }), text];
-        wide_types.insert(name.to_owned(), json!({ "description": DIGITS, "anyOf": forms }));
+        // By `maximum`, Python's client knows the digits for an integer.
+        let wide_type = json!({ "description": DIGITS, "maximum": max, "anyOf": forms });
+        wide_types.insert(name.to_owned(), wide_type);
         *part = described(reference(name), part["description"].as_str().unwrap_or_default());
     }
     match part {
