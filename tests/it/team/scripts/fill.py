@@ -21,6 +21,7 @@ with quorate.start(sample=True) as sample:
                     pq.ParquetFile(task.file.file_path.removeprefix("file://")).read()
                 )
 
-lake.create_table("shop.events", NUMBERS)
+# The writer only appends, and may lose a race against a compaction.
+lake.create_table("shop.events", NUMBERS, properties={"commit.retry.num-retries": "4"})
 for number in range(len(lake.list_tables("shop")), TABLES):
     lake.create_table(f"shop.table_{number}", NUMBERS)
