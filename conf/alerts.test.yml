@@ -111,6 +111,8 @@ tests:
       - {series: 'quorate_ready{job="fe",instance="b"}', values: 0x60}
       - {series: 'quorate_lag_seconds{job="fe",instance="a"}', values: 11x60}
       - {series: 'quorate_term{job="fe",instance="a"}', values: 1+1x60}
+      - {series: 'quorate_healings_total{job="fe",instance="a"}', values: 0x30 1x30}
+      - {series: 'quorate_scrub_damaged_files_total{job="fe",instance="b"}', values: 0x30 1x30}
       - {series: 'starrocks_fe_meta_log_count{job="fe",instance="a"}', values: 3000000x60}
       - {series: 'quorate_module_rejected_total{job="fe",instance="a"}', values: 0+1x60}
       - {series: 'quorate_documents_total{job="fe",instance="a",done="failed"}', values: 0+5x60}
@@ -124,6 +126,8 @@ tests:
           - {labels: '{alertname="QuorateFrontendDead",job="fe"}', value: 1}
           - {labels: '{alertname="QuorateStalled",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateNotReady",job="fe",instance="b"}', value: 1}
+          - {labels: '{alertname="QuorateDamage",job="fe",instance="a"}', value: 1}
+          - {labels: '{alertname="QuorateDamage",job="fe",instance="b"}', value: 1}
           - {labels: '{alertname="QuorateLag",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateElections",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateWithoutSnapshot",job="fe",instance="a"}', value: 1}

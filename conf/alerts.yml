@@ -81,6 +81,13 @@ groups:
           summary: "{{ $labels.instance }} takes no clients"
           action: /readyz at http_port has the reason.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratenotready
+      - alert: QuorateDamage
+        expr: increase(quorate_healings_total[1h]) > 0 or increase(quorate_scrub_damaged_files_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data"
+          action: Its fe.log names the file. Check the disk.
+          runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratedamage
       - alert: QuorateLowOnDisk
         expr: quorate_low_on_disk == 1
         labels: {severity: critical}
