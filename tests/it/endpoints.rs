@@ -1,6 +1,7 @@
 //! Commands go on at their next endpoint when a frontend dies.
 
-use std::io::Write;
+use std::io::{Read, Write};
+use std::net::TcpListener;
 use std::process::Command;
 
 use quorate_tests::{Cluster, binary, modules, run_program};
@@ -42,6 +43,28 @@ fn publish_goes_on_if_its_frontend_dies_during_the_installation() {
 #[test]
 fn publish_activates_once_if_its_frontend_dies_during_the_activation() {
     publish_through("activate-committed");
+}
+
+#[test]
+fn a_command_asks_the_other_ports_of_the_frontend_that_has_answered() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_prepared(dir.path(), 1, Some(modules::SEATS), |_, frontend| {
+        frontend.configure("bind_address", "127.0.0.1");
+    });
+
+    // This endpoint takes each connection, and closes it once a call has arrived.
+    let dying = TcpListener::bind("127.0.0.2:0").expect("a port is free");
+    let first = dying.local_addr().expect("it has an address");
+    std::thread::spawn(move || {
+        for mut connection in dying.incoming().flatten() {
+            let _ = connection.read_exact(&mut [0; 100]);
+        }
+    });
+
+    let endpoints = format!("{first},{}", cluster.frontends[0].rpc());
+    let out = format!("--out={}", dir.path().join("client").display());
+    let client = ["client", "--module=seats", "--language=python", &out];
+    run_program([&["module", "--endpoints", &endpoints][..], &client].concat()).expect(0, &[]);
 }
 
 #[test]
