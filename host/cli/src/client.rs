@@ -91,13 +91,13 @@ impl Endpoints {
     /// Connects to the first endpoint that answers.
     pub async fn connect(&self) -> Result<Client, Exit> {
         let connector = self.connector().await?;
-        self.reach(&connector).await.map(|(client, _)| client)
+        self.reach(&connector).await
     }
 
-    /// Connects to the first endpoint that answers, and returns its address, too. If all endpoints
-    /// that accept a connection are silent, takes the first of them, which may only be slow. The
-    /// client goes on at the other endpoints if that frontend fails.
-    pub async fn reach(&self, connector: &Connector) -> Result<(Client, &str), Exit> {
+    /// Connects to the first endpoint that answers. If all endpoints that accept a connection are
+    /// silent, takes the first of them, which may only be slow. The client goes on at the other
+    /// endpoints if that frontend fails.
+    pub async fn reach(&self, connector: &Connector) -> Result<Client, Exit> {
         let has_choice = self.addresses().count() > 1;
         let client = |address: &str, channel: Channel| {
             let all = self.addresses().map(str::to_owned).collect();
@@ -110,7 +110,7 @@ impl Endpoints {
                 Ok(channel) if has_choice && silence::is_silent(&channel).await => {
                     first_silent.get_or_insert((channel, address));
                 }
-                Ok(channel) => return Ok((client(address, channel), address)),
+                Ok(channel) => return Ok(client(address, channel)),
                 // An endpoint that may get no secret is no error while an earlier one can serve.
                 Err(exit) if exit.code == exit::USAGE && first_silent.is_some() => {}
                 Err(exit) if exit.code == exit::USAGE => return Err(exit),
@@ -119,7 +119,7 @@ impl Endpoints {
         }
 
         if let Some((channel, address)) = first_silent {
-            return Ok((client(address, channel), address));
+            return Ok(client(address, channel));
         }
         let error = anyhow!("no frontend is reachable: {}", reasons.join("; "));
         Err(Exit::new(exit::UNREACHABLE, error))

@@ -47,7 +47,7 @@ impl Site {
 
     /// Connects to the first frontend that answers.
     pub async fn client(&self) -> Result<Client, Exit> {
-        self.endpoints.reach(&self.connector).await.map(|(client, _)| client)
+        self.endpoints.reach(&self.connector).await
     }
 
     /// Fails unless the module that knows the requests is active, by default or beside another.

@@ -79,7 +79,7 @@ impl Source {
     pub async fn connect(self, purpose: Purpose) -> Result<Catalog, Exit> {
         let Self { catalog: name, endpoints, keys_file } = self;
         let connector = endpoints.connector().await?;
-        let (mut client, _) = endpoints.reach(&connector).await?;
+        let mut client = endpoints.reach(&connector).await?;
         let is_too_old = match catalog_refusal(&Remote(client.clone(), TIMEOUT)).await? {
             Some(refusal) if purpose == Purpose::Change => return Err(refusal.into()),
             refusal => refusal.is_some(),

@@ -114,8 +114,9 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
 
 /// Returns the address of the console of the first frontend that answers.
 async fn ask_for_console(endpoints: &Endpoints, connector: &Connector) -> Result<String, Exit> {
-    let (mut client, address) = endpoints.reach(connector).await?;
+    let mut client = endpoints.reach(connector).await?;
     let found = port(&mut client, "http_port", TIMEOUT).await?;
+    let address = client.address();
     let found = found.with_context(|| format!("{address} names no http_port; use --console"))?;
     let (url, _) = connector.http(address, found)?;
     Ok(url)

@@ -158,7 +158,7 @@ impl Publisher<'_> {
     /// Returns a client of a cluster that may be used, whether it is one for development, and its
     /// modules.
     async fn look(&self) -> Result<(Client, bool, Vec<Listed>), Exit> {
-        let (mut client, address) = self.endpoints.reach(&self.connector).await?;
+        let mut client = self.endpoints.reach(&self.connector).await?;
         let query = "ADMIN SHOW FRONTEND CONFIG LIKE 'development'";
         let is_development = match rows(&mut client, query, VISIT_TIMEOUT).await {
             Err(error) if self.arguments.any_cluster && is_refusal(&error) => false,
@@ -169,6 +169,7 @@ impl Publisher<'_> {
             }
         };
         if !is_development && !self.arguments.any_cluster {
+            let address = client.address();
             return Err(Exit::usage(anyhow!(
                 "{address} is no development cluster, and would get every saved file; start one \
                  with `quorate dev`, use `quorate module publish`, or add --any-cluster"

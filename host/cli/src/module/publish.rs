@@ -90,7 +90,7 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
         true => (stamp::stamped(super::read(&file)?)?, None),
         false => super::read_signed(&file, arguments.signature.as_deref())?,
     };
-    let (mut client, _) = endpoints.reach(&connector).await?;
+    let mut client = endpoints.reach(&connector).await?;
     table::print_error(&format!("installing {}", file.display()));
     let uploaded = super::upload(&mut client, &component, signature).await;
     let module = uploaded.map_err(|Exit { code, error }| {

@@ -72,8 +72,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let warnings = stores.check_keys().map_err(|reason| Exit::usage(anyhow!(reason)))?;
     let connector = endpoints.connector().await?;
     // A wrong address or login ends the command. Later failures do not.
-    let (client, address) = endpoints.reach(&connector).await?;
-    let first = (Link::open(client).await?, address);
+    let first = Link::open(endpoints.reach(&connector).await?).await?;
     let mut signals = StopSignals::new()?;
     let lines = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false);
     let lines = lines.event_format(crate::log::Form::default());
@@ -148,14 +147,15 @@ struct Frontends {
 
 impl Frontends {
     /// Keeps a link to one of the frontends, for ever.
-    async fn follow(&self, all: &Endpoints, connector: &Connector, first: ((Link, Feed), &str)) {
-        let (mut opened, mut has_told) = (Some(first.0), false);
+    async fn follow(&self, all: &Endpoints, connector: &Connector, first: (Link, Feed)) {
+        let first_address = first.0.client.address().to_owned();
+        let (mut opened, mut has_told) = (Some(first), false);
         for address in all
             .addresses()
             .collect::<Vec<_>>()
             .into_iter()
             .cycle()
-            .skip_while(|one| *one != first.1)
+            .skip_while(|one| *one != first_address)
         {
             let open = async {
                 Link::open(connector.connect(address).await.map_err(|exit| exit.error)?).await

@@ -27,9 +27,10 @@ pub(super) async fn fetch(endpoints: &Endpoints, name: &str) -> Result<Service, 
     }
 
     let connector = endpoints.connector().await?;
-    let (mut client, address) = endpoints.reach(&connector).await?;
+    let mut client = endpoints.reach(&connector).await?;
     // Release 0.6.0 tells `rest_port` here only to operators, but its console tells it to anybody.
     let http_port = port(&mut client, "http_port", TIMEOUT).await?;
+    let address = client.address();
     let http_port = http_port.with_context(|| format!("{address} names no http_port"))?;
     let (console, access) = connector.http(address, http_port)?;
     let http = http_client(access)?;
