@@ -1,5 +1,6 @@
 //! A frontend with damaged data heals with the help of the others, and without an operator.
 
+use std::fs;
 use std::path::Path;
 
 use quorate_tests::files::{files, flip, snapshots, state_in};
@@ -125,6 +126,30 @@ fn an_observer_of_a_closed_cluster_heals_its_identity_and_its_state_without_a_to
     wait_healed(&mut cluster.frontends[1], 2);
     assert_eq!(cluster.frontends[1].mariadb().ok("GET kept").column("value"), ["1"]);
     assert!(!snapshots(&cluster.frontends[0].meta_dir()).is_empty(), "the copy needed a snapshot");
+}
+
+#[test]
+fn a_frontend_without_room_for_a_copy_heals_from_its_own_data_and_leaves_no_part_of_a_copy() {
+    let mut cluster = Cluster::start_with(1, Some(modules::KV));
+    cluster.frontends[0].mariadb().ok("PUT kept 1");
+    cluster.add_observer();
+    cluster.wait_whole();
+    let observer = &mut cluster.frontends[1];
+    observer.stop();
+    let meta = observer.meta_dir();
+    flip(&state_in(&meta).join("CURRENT"), 1, 2);
+
+    // Each write to this device fails as on a full disk. The folders are those of an earlier try.
+    let unfinished = ["healing.qbk", "rebuilding", "diverged-0"].map(|name| meta.join(name));
+    std::os::unix::fs::symlink("/dev/full", &unfinished[0]).expect("a test may link files");
+    fs::create_dir_all(unfinished[1].join("gen-1")).expect("a test may create folders");
+    fs::create_dir(&unfinished[2]).expect("a test may create folders");
+
+    observer.start();
+    wait_healed(observer, 1);
+    assert_eq!(unfinished.map(|path| path.exists()), [false; 3]);
+    let kept = eventually("it serves", || observer.mariadb().run("GET kept").ok());
+    assert_eq!(kept.column("value"), ["1"]);
 }
 
 #[test]
