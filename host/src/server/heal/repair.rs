@@ -24,16 +24,18 @@ use crate::cluster::Environment;
 use crate::cluster::membership::bootstrap::{self, Entrant};
 use crate::cluster::membership::lobby::Lobby;
 use crate::documents::Stores;
+use crate::maintenance::backup::ArchiveError;
 use crate::maintenance::{MaintenanceError, replace_state};
 use crate::proto::cluster::healing_client::HealingClient;
 use crate::proto::cluster::{CopyStateRequest, ReplaceRequest};
 use crate::raft::GrpcChannel;
-use crate::server::StartError;
 use crate::server::identity::Arrival;
 use crate::server::preflight::stored_peers;
+use crate::server::{RequiredAction, StartError};
 use crate::storage::snapshots::stored;
 use crate::storage::{
     DataDirectory, DirectoryError, Log, LogOptions, Note, QuarantineMove, RocksLogDevice,
+    StateError, StorageErrorKind,
 };
 use crate::types::{Address, FrontendKind, NodeId, wall_clock_us};
 
@@ -49,6 +51,9 @@ const PART_TIMEOUT: Duration = Duration::from_mins(10);
 const PART_BYTES_MAX: usize = 16 << 20;
 /// The file in the data directory that receives the copy.
 const COPY_FILE: &str = "healing.qbk";
+/// The names that [`QuarantineMove`] gives to the folders for the new state and for the old one.
+const NEW_STATE_FOLDER: &str = "rebuilding";
+const OLD_STATE_PREFIX: &str = "diverged-";
 
 const STATE_CURE: &str = "Start a healthy frontend, and then this one. Or run `quorate cluster \
                           rebuild --meta-dir DIR --from FILE` with a new backup of one. If none is \
@@ -144,12 +149,17 @@ impl Repair<'_> {
             let mut refusals = String::new();
             for peer in &self.peers.addresses {
                 let help = match part {
-                    DamagedPart::Log => self.join_anew(peer).await?,
-                    _ => self.copy_state(peer).await?,
+                    DamagedPart::Log => self.join_anew(peer).await,
+                    _ => self.copy_state(peer).await,
                 };
                 let refusal = match help {
-                    Ok(place) => return Ok(place),
-                    Err(refusal) => refusal,
+                    Ok(Ok(place)) => return Ok(place),
+                    Ok(Err(refusal)) => refusal,
+                    // The own snapshot shares its files with a new state, so it needs little room.
+                    Err(error) if may_use_own && error.ending() == RequiredAction::Full => {
+                        return self.fall_back_on_own_snapshot()?.ok_or(error);
+                    }
+                    Err(error) => return Err(error),
                 };
                 // That frontend is healthy, and waits for a majority as this one does.
                 if refusal.code() == Code::Aborted {
@@ -195,8 +205,7 @@ impl Repair<'_> {
             Ok(Err(refusal)) => Ok(Err(refusal)),
             Err(source) => Err(MaintenanceError::Unwritable { path: path.clone(), source }),
         };
-        // The file may not exist. The next attempt overwrites one that stays.
-        let _ = fs::remove_file(&path);
+        self.remove_unfinished_copy();
 
         // No other peer can mend a failure of this disk.
         match replaced {
@@ -206,7 +215,28 @@ impl Repair<'_> {
             Err(MaintenanceError::Unwritable { path, source }) => {
                 Err(DirectoryError::Unwritable { path, source }.into())
             }
+            Err(
+                MaintenanceError::State(StateError(cause))
+                | MaintenanceError::Archive(ArchiveError::Unchecked { cause, .. }),
+            ) if cause.kind == StorageErrorKind::Full => Err(StateError(cause).into()),
             Err(error) => Ok(Err(Status::data_loss(error.to_string()))),
+        }
+    }
+
+    /// Removes what an attempt to copy the state has left. The next one overwrites what stays.
+    fn remove_unfinished_copy(&self) {
+        let meta_dir = self.directory.path();
+        let _ = fs::remove_file(meta_dir.join(COPY_FILE));
+
+        // Once the old state has gone, the new one is complete, and the next start takes it.
+        if self.directory.state().exists() {
+            let _ = remove_folder(&meta_dir.join(NEW_STATE_FOLDER));
+        }
+        for entry in fs::read_dir(meta_dir).into_iter().flatten().flatten() {
+            if entry.file_name().to_string_lossy().starts_with(OLD_STATE_PREFIX) {
+                // This removes only an empty folder.
+                let _ = fs::remove_dir(entry.path());
+            }
         }
     }
 
