@@ -110,7 +110,7 @@ fn costly_statements_stay_within_the_fuel_and_the_share_of_their_user() {
     // Only the trial gives this advice.
     let each = format!("DROP PARTITIONS WHERE {}", ["k < -1"; 50].join(" OR "));
     let error = root.error(&alter(&each, 50), "fuel");
-    assert!(error.contains("Split it"), "{error}");
+    assert!(error.contains("Split it") && error.contains("units of fuel"), "{error}");
 
     // The statement earns a debt of seconds, so one of the next ones cannot begin in time.
     let costly = alter(&format!("MODIFY PARTITION (*) SET ('x' = '{}')", "x".repeat(1900)), 1);

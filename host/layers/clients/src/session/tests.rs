@@ -427,6 +427,7 @@ async fn prepared_statements_are_bounded_and_bound() {
 async fn texts_of_any_length_are_answered_at_once() {
     let (_, _, mut session) = session();
     assert_eq!(code(&mut session, &"(".repeat(64 << 20)).await, 1153);
+    assert_eq!(session.prepare(&"(".repeat(2 << 20)).await.unwrap_err().code, 1153);
     let failure = session.execute(&"x".repeat(1 << 20)).await.unwrap_err();
     assert!(failure.message.len() < 5000, "a message has {} bytes", failure.message.len());
     let id = session.prepare("SELECT ?").await.unwrap().id;
