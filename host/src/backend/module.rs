@@ -31,7 +31,7 @@ use tokio::time::{Instant, timeout_at};
 
 use self::decide::Closing;
 use self::documents::Written;
-use self::failures::{aborted, rejected};
+use self::failures::{aborted, rejected, with_limits};
 pub(super) use self::failures::{rendered, trapped};
 use self::finality::own_verdict;
 pub(super) use self::own_routes::FreePaths;
@@ -340,7 +340,7 @@ impl Services {
                             failure,
                         ))
                     }
-                    _ => Ended::Refused(failure),
+                    _ => Ended::Refused(with_limits(failure, rejection, None)),
                 })
             }
         }

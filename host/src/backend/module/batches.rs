@@ -16,7 +16,7 @@ use tokio::task::coop::consume_budget;
 use super::Services;
 use super::application::index_is_missing;
 use super::decide::Evaluated;
-use super::failures::{aborted, rejected};
+use super::failures::{aborted, rejected, with_limits};
 use super::keys::EXPIRED_STATUS;
 use super::resolve::{RequestKind, ResolvedRequest};
 use crate::session::{
@@ -239,7 +239,10 @@ fn result_of(
         Outcome::Rejected(Rejection::OutOfFuel) if view.builds_index(module) => {
             Err(index_is_missing())
         }
-        Outcome::Rejected(rejection) => Err(rejected(request, rejection)),
+        Outcome::Rejected(rejection) => {
+            let fuel = view.module(module).map(|active| view.limits_of(active).fuel);
+            Err(with_limits(rejected(request, rejection), rejection, fuel))
+        }
     }
 }
 

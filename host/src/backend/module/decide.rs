@@ -416,7 +416,8 @@ impl Services {
                 if let Some((rejection, reason)) = tried.exceeded
                     && !view.builds_index(active.place())
                 {
-                    result = Err(ReadError::Failure(exceeded(is_http, rejection, &reason)));
+                    let failure = exceeded(is_http, rejection, &reason, active.limits().fuel);
+                    result = Err(ReadError::Failure(failure));
                 }
             }
             Ok(Evaluated {

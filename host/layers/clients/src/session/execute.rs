@@ -132,6 +132,15 @@ pub(super) fn syntax(error: ParseError) -> Failure {
     Failure::new(error.errno(), error.sqlstate(), error.to_string())
 }
 
+/// Refuses a statement that is too long. The parser would call that a syntax error.
+pub(super) fn check_length(sql: &str) -> Result<(), Failure> {
+    if sql.len() > TEXT_BYTES_MAX {
+        let reason = format!("a statement has at most {TEXT_BYTES_MAX} bytes");
+        return Err(Failure::of(errors::TOO_LARGE, reason));
+    }
+    Ok(())
+}
+
 impl Session {
     /// Executes one statement.
     ///
@@ -301,10 +310,7 @@ impl Session {
     }
 
     fn parse(&mut self, sql: &str) -> Result<Parsed, Failure> {
-        if sql.len() > TEXT_BYTES_MAX {
-            let reason = format!("a statement has at most {TEXT_BYTES_MAX} bytes");
-            return Err(Failure::of(errors::TOO_LARGE, reason));
-        }
+        check_length(sql)?;
         if sql.chars().all(|c| c.is_whitespace() || c == ';') {
             return Err(Failure::of(errors::EMPTY_QUERY, "Query was empty"));
         }

@@ -12,7 +12,7 @@ use quorate_wire::{Column, Failure, Reply, Value, errors};
 use crate::query::{Held, Memory, size, string};
 use crate::session::Session;
 use crate::session::diagnostics::shortened;
-use crate::session::execute::syntax;
+use crate::session::execute::{check_length, syntax};
 use crate::session::running::Effect;
 
 /// Maximum number of prepared statements of a session. Preparing more fails with error 1461.
@@ -98,6 +98,7 @@ impl Session {
 
     async fn describe(&mut self, sql: &str) -> Result<(u16, Vec<Column>), Failure> {
         self.refresh_user()?;
+        check_length(sql)?;
         self.prepared.check_room(sql)?;
         let count = placeholders(sql).map_err(syntax)?.len();
         let parameters = u16::try_from(count).map_err(|_| {
