@@ -1,9 +1,13 @@
 //! Clients that may use a frontend cannot end it, or keep it from serving others.
 
+use std::io::Write;
+use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_tests::application::Application;
 use quorate_tests::{Cluster, Frontend, eventually, eventually_within, modules};
+use serde_json::json;
 
 use crate::applications::{ROOT_PASSWORD, publish_as, user_of};
 
@@ -82,6 +86,43 @@ fn endless_requests_of_one_user_leave_threads_of_a_module_beside_to_the_others()
         let written = ann.run("SET module = 'faulty', query_timeout = 15; PUT a 1");
         frontend.kill();
         assert_eq!(written.err(), None);
+    });
+}
+
+#[test]
+fn the_unfinished_uploads_of_one_user_leave_memory_to_the_others() {
+    const MIB: usize = 1 << 20;
+    let dir = crate::folder();
+    let cluster = Cluster::start_prepared(dir.path(), 1, Some(modules::BOARD), |_, frontend| {
+        frontend.configure("client_mem_limit", 32 * MIB);
+    });
+    let frontend = &cluster.frontends[0];
+    let logins = ["ann", "bob"].map(|name| user_of(&frontend.mariadb(), name, "board"));
+    let client = |login: &str| Application::new(frontend, "board").with("Authorization", login);
+    let (ann, bob) = (client(&logins[0]), client(&logins[1]));
+
+    let head = format!("POST /modules/board/get HTTP/1.0\r\nAuthorization: {}", logins[0]);
+    let unfinished = format!("{head}\r\nContent-Length: {MIB}\r\n\r\n{}", " ".repeat(MIB - 1));
+    let long_result = json!({"id": 1, "bytes": 2 * MIB});
+    let mut uploads = Vec::new();
+    let refused = eventually("the user has no room for a long result", || {
+        let mut upload = TcpStream::connect(("127.0.0.1", frontend.rest_port())).ok()?;
+        // A refusal cuts the upload off.
+        let _ = upload.write_all(unfinished.as_bytes());
+        uploads.push(upload);
+        Some(ann.call("text", &long_result)).filter(|answer| answer.status != 200)
+    });
+    assert_eq!(refused.error(), (503, "OUT_OF_MEMORY"));
+    assert!(uploads.len() > 20, "the user got only {} MiB", uploads.len());
+
+    let long_request = format!(r#"{{"id": 1}}{}"#, " ".repeat(2 * MIB));
+    assert_eq!(bob.ask("POST", "get", &long_request).status, 200);
+    assert_eq!(bob.call("text", &long_result).status, 200);
+    assert_eq!(ann.call("get", &json!({"id": 1})).status, 200, "short requests go on");
+
+    drop(uploads);
+    eventually("the user has room again", || {
+        (ann.call("text", &long_result).status == 200).then_some(())
     });
 }
 
