@@ -48,7 +48,7 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
-use crate::session::{ActiveModule, Application};
+use crate::session::{ActiveModule, Application, SESSION_BYTES_FREE, answer_bytes};
 use crate::session::{Answer, Backend, Sessions, Statement, StatementContext, keep_with};
 use crate::types::Caller;
 use crate::wasm::lower_priority;
@@ -275,6 +275,21 @@ impl Services {
     async fn wait(&self, context: StatementContext) -> Result<Answer, Failure> {
         self.barrier.wait(&context).await?;
         Ok(Answer::new(Reply::done(), self.cluster.machine().lsn().0))
+    }
+
+    /// Fails if a user's part of the memory has no room for further bytes.
+    fn check_user_memory(&self, user: u64, more_bytes: usize) -> Result<(), Failure> {
+        let Some(sessions) = self.sessions.get().and_then(Weak::upgrade) else { return Ok(()) };
+        sessions.memory_of(user).check(more_bytes)
+    }
+
+    /// Refuses a long answer for which its user has no room, unless a command has run.
+    fn within_user_memory(&self, user: u64, answer: Answer) -> Result<Answer, Failure> {
+        let bytes = answer_bytes(&answer.reply);
+        if !answer.has_written && bytes > SESSION_BYTES_FREE {
+            self.check_user_memory(user, bytes)?;
+        }
+        Ok(answer)
     }
 }
 

@@ -116,6 +116,7 @@ impl Services {
         {
             answer = Box::pin(self.with_defaults(plain, defaults)).await;
         }
+        answer = answer.and_then(|answer| self.within_user_memory(context.caller.id, answer));
         if let Some(text) = request.text() {
             answer = answer.map_err(|failure| self.with_other_module(&context, text, failure));
         }

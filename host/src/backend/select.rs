@@ -76,7 +76,7 @@ impl Services {
         let snapshot = WithInformationSchema::new(Arc::clone(snapshot), &context.caller);
         let select = move || query::select(&sql, &scope, snapshot, &limits, &cancel);
         let rows = self.on_query_thread(context.caller.id, select).await?;
-        Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
+        self.within_user_memory(context.caller.id, Answer::new(Reply::from(Body::Rows(rows)), lsn))
     }
 
     /// Runs blocking work of a user that calls modules, and so may last until its deadline.

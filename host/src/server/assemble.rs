@@ -272,6 +272,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         trusted: config.trusted.clone(),
         is_insecure: config.is_insecure(),
         memory,
+        user_memory_bytes_max: config.client_mem_limit / 4 * 3,
         version: MYSQL_VERSION.to_owned(),
         current_version: format!("{STARROCKS_VERSION} quorate-{VERSION}"),
         last_connection,

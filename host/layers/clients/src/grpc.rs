@@ -47,6 +47,7 @@ use crate::session::{
     self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, incoming,
     privileges_to_save, require, while_permitted,
 };
+use crate::types::Caller;
 
 /// The maximum size of a message from a client, in bytes. It leaves room for the payload of the
 /// largest command and its encoding.
@@ -121,17 +122,19 @@ pub async fn serve(
     let watched = Arc::clone(&services);
     let draining = async move { health::follow(reporter, &*watched, is_ready, stop).await };
     let incoming = incoming(listener, &services, Port::Rpc).map_ok(Gathering::new);
-    let clients = Arc::clone(&services.sessions().settings().memory);
-    let counting = ServiceBuilder::new()
-        .map_request(move |request| memory::count_request(request, &clients))
-        .map_response(with_common_refusal)
-        .map_response(memory::keep_answer);
+    let counting =
+        ServiceBuilder::new().map_response(with_common_refusal).map_response(memory::keep_answer);
     let calls =
         CallsServer::from_arc(Arc::clone(&service)).max_decoding_message_size(MESSAGE_BYTES_MAX);
     let service = ClientServer::from_arc(service).max_decoding_message_size(MESSAGE_BYTES_MAX);
     let open = Routes::new(health_service.max_decoding_message_size(OPEN_MESSAGE_BYTES_MAX))
         .add_service(reflection.max_decoding_message_size(OPEN_MESSAGE_BYTES_MAX))
         .prepare();
+    // All clients without a login count as one user.
+    let strangers = services.sessions().memory_of(Caller::NOBODY.id);
+    let open = ServiceBuilder::new()
+        .map_request(move |request| memory::count_request(request, strangers.clone()))
+        .service(open);
     // The service itself could only check a client after it has received the whole request.
     let others = Entrance::new(calls, open, Arc::clone(&services));
     let service = Entrance::new(service, others, services);
@@ -170,7 +173,8 @@ impl Service for ClientService {
         let (response, bytes) = executed.map_err(|failure| status(&failure))?;
         let mut response = Response::new(response);
         if bytes > ANSWER_BYTES_FREE {
-            response.extensions_mut().insert(Sent(Arc::clone(&sessions.settings().memory)));
+            let user = sessions.memory_of(client.login.caller.id);
+            response.extensions_mut().insert(Sent(user.account));
         }
         Ok(response)
     }
@@ -259,9 +263,10 @@ impl ClientService {
         let undecoded = request.extensions().get::<Undecoded>().cloned();
         let undecoded = undecoded.ok_or_else(|| Status::internal("the stream has no account"))?;
         let (sessions, requests) = (self.services.sessions(), request.into_inner());
+        let user = sessions.memory_of(client.login.caller.id);
         let begun = converse::converse(sessions, client, (requests, undecoded), self.stop.clone());
         let mut response = Response::new(begun.map_err(|failure| status(&failure))?);
-        response.extensions_mut().insert(Sent(Arc::clone(&sessions.settings().memory)));
+        response.extensions_mut().insert(Sent(user.account));
         Ok(response)
     }
 

@@ -39,7 +39,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::origins::AllowedOrigin;
 use crate::config::Port;
-use crate::query::Held;
+use crate::query::Memory;
 use crate::session::credentials::{Peer, challenged};
 use crate::session::front::Front;
 use crate::session::trace::{TimedStage, Trace};
@@ -90,10 +90,11 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
     let is_root = target.path() == "/";
     let hint = is_root.then(|| signpost::to_console(&*services, &peer, request.headers()));
     let origin = AllowedOrigin::of(&*services, request.headers());
+    let mut memory = Arc::clone(&sessions.settings().memory);
     let (mut reply, events) = match sessions.refusal(peer.address) {
         // Strangers must not make the module work.
         Some(reason) => (HttpReply::text(FORBIDDEN, &reason), None),
-        None => match reply(&*services, &peer, origin.as_ref(), request).await {
+        None => match reply(&*services, &peer, origin.as_ref(), request, &mut memory).await {
             Ok(answer) => answer,
             Err(failure) => (sessions.http_failure(target.path(), failure).await, None),
         },
@@ -102,7 +103,7 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
         signpost::add(&mut reply, &hint);
     }
     sessions.http().note(reply.status, began.elapsed());
-    let mut response = challenged(answer::response(reply, &sessions.settings().memory));
+    let mut response = challenged(answer::response(reply, &memory));
     if let Some(events) = events {
         *response.body_mut() = events;
     }
@@ -115,12 +116,14 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
 /// An answer, and the endless body that takes the place of its own.
 type Replied = (HttpReply, Option<Body>);
 
-/// Receives the whole request and lets the module answer it.
+/// Receives the whole request and lets the module answer it. After the login, `memory` is the
+/// account of the user.
 async fn reply(
     services: &dyn FrontendServices,
     peer: &Peer,
     origin: Option<&AllowedOrigin>,
     request: Request,
+    memory: &mut Arc<Memory>,
 ) -> Result<Replied, Failure> {
     let (parts, body) = request.into_parts();
     let checked = origin.map(|_| AllowedOrigin::removed_from(&parts.headers));
@@ -146,8 +149,9 @@ async fn reply(
     if let Some(user) = user {
         session.act_for(user)?;
     }
-    let memory = &services.sessions().settings().memory;
-    let mut held = Held::none(&memory.part("a request", usize::MAX, BODY_BYTES_FREE));
+    let user_memory = session.user_memory();
+    *memory = Arc::clone(&user_memory.account);
+    let mut held = user_memory.upload(usize::MAX, BODY_BYTES_FREE);
     let killed = session.killed();
     let receiving = TimedStage::Receive.enter();
     let body = tokio::select! {

@@ -65,6 +65,7 @@ mod tally;
 mod tests;
 pub mod trace;
 mod transaction;
+mod user_memory;
 mod variables;
 mod watch;
 pub mod web;
@@ -109,6 +110,8 @@ pub use tally::Counted;
 use tokio_util::sync::CancellationToken;
 use transaction::Transaction;
 pub use transaction::TransactionDemands;
+pub(crate) use user_memory::UploadCharge;
+pub use user_memory::UserMemory;
 use variables::{SessionValues, Values};
 pub use watch::{LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
@@ -126,7 +129,7 @@ const SESSION_BYTES_MAX: usize = 32 << 20;
 
 /// The first bytes of a session's memory, which are not charged to the memory of all clients
 /// (`client_mem_limit`).
-const SESSION_BYTES_FREE: usize = 64 << 10;
+pub const SESSION_BYTES_FREE: usize = 64 << 10;
 
 /// One client's session. Ends when it is dropped.
 pub struct Session {
@@ -168,9 +171,7 @@ pub struct Changes {
 
 impl Session {
     fn new(sessions: Arc<Sessions>, entry: Arc<Entry>) -> Self {
-        let clients = &sessions.settings().memory;
-        let memory =
-            clients.part("memory that a session can have", SESSION_BYTES_MAX, SESSION_BYTES_FREE);
+        let memory = session_memory(&sessions.settings().memory);
         Self {
             values: SessionValues::new(sessions.globals()),
             sessions,
@@ -211,6 +212,11 @@ impl Session {
         &self.memory
     }
 
+    /// Returns the memory of the user for whom the session runs.
+    pub(crate) fn user_memory(&self) -> UserMemory {
+        self.sessions.memory_of(self.identity.caller().id)
+    }
+
     /// Releases the memory of the last answer. Servers call this when the client has the answer.
     /// The next statement does it too.
     pub fn forget_answer(&mut self) {
@@ -235,6 +241,7 @@ impl Session {
     /// session runs no statement.
     pub fn admit(&mut self, login: Login) {
         self.identity = Identity::new(login, &self.sessions.logins().accounts());
+        self.memory = session_memory(&self.user_memory().account);
         self.database = None;
         self.reset();
         self.entry.identify(self.identity.caller());
@@ -482,6 +489,11 @@ impl Drop for Session {
     fn drop(&mut self) {
         self.sessions.remove(self.id());
     }
+}
+
+/// Returns a new account for a session, as a part of another one.
+fn session_memory(whole: &Arc<Memory>) -> Arc<Memory> {
+    whole.part("memory that a session can have", SESSION_BYTES_MAX, SESSION_BYTES_FREE)
 }
 
 /// Converts a number to the signed type that MySQL clients expect for counts.

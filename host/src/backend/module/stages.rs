@@ -248,6 +248,8 @@ impl<'a> StagedRequest<'a> {
 
     async fn begin(&mut self) -> NextStage {
         let Self { services, context, .. } = *self;
+        // The reply of a command cannot be refused, so unread ones stop the user's next requests.
+        services.check_user_memory(context.caller.id, 0)?;
         self.is_deferred = services.barrier.may_defer(context);
         if !self.is_deferred {
             services.barrier.wait(context).await.map_err(|why| passing(self.request, why))?;

@@ -28,10 +28,11 @@ const NAME_BYTES_MAX: usize = 255;
 impl Calls for ClientService {
     async fn call(&self, request: Request<CallRequest>) -> Result<Response<CallResponse>, Status> {
         let (client, sessions) = (client(&request)?, self.services.sessions());
+        let user = client.login.caller.id;
         let (response, bytes) = request.into_inner().answer(sessions, Ok(client)).await;
         let mut response = Response::new(response);
         if bytes > ANSWER_BYTES_FREE {
-            response.extensions_mut().insert(Sent(Arc::clone(&sessions.settings().memory)));
+            response.extensions_mut().insert(Sent(sessions.memory_of(user).account));
         }
         Ok(response)
     }

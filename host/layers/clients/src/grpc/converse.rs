@@ -100,8 +100,8 @@ pub fn converse<R: StreamedRequest>(
     stop: CancellationToken,
 ) -> Result<Replies<R::Response>, Failure> {
     let session = sessions.open_for(client.peer.address, client.login.clone())?;
-    let clients = &sessions.settings().memory;
-    let memory = clients.part("memory that a stream can have", usize::MAX, STREAM_BYTES_FREE);
+    let user = session.user_memory().account;
+    let memory = user.part("memory that a stream can have", usize::MAX, STREAM_BYTES_FREE);
     let (answers, queue) = unbounded_channel();
     let unread = Arc::new(Unread::<R> { answers: Mutex::new(queue), taken: Notify::new() });
     let conversation = Conversation {
@@ -249,7 +249,7 @@ impl<R: StreamedRequest> Conversation<R> {
     fn put_within_memory(&self, answer: Queued<R>) -> Result<(), Status> {
         let has_backlog =
             self.memory.used() > STREAM_BYTES_MAX && !self.unread.answers.lock().is_empty();
-        if has_backlog && self.memory.check().is_err() {
+        if has_backlog && self.memory.check().and(self.session.user_memory().check(0)).is_err() {
             self.unread.clear();
             let reason = "the unread answers of this stream have used up the memory for clients. \
                           Requests without an answer may have run. Send fewer at once, and read \

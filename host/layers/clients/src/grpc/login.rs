@@ -13,6 +13,7 @@ use tonic::codegen::http::{Request, Response};
 use tonic::server::NamedService;
 use tower::Service;
 
+use super::memory::count_request;
 use super::status;
 use crate::config::Proxies;
 use crate::incoming::Caller;
@@ -86,8 +87,9 @@ where
         let call = async move {
             let mut response = match admit(&*services, &head).await {
                 Ok(client) => {
+                    let user = services.sessions().memory_of(client.login.caller.id);
                     head.extensions.insert(client);
-                    main.call(Request::from_parts(head, body)).await?
+                    main.call(count_request(Request::from_parts(head, body), user)).await?
                 }
                 Err(refusal) => refusal.into_http(),
             };

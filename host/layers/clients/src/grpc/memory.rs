@@ -16,7 +16,7 @@ use tonic::codegen::http::{Request, Response};
 
 use super::{MESSAGE_BYTES_MAX, status};
 use crate::query::{Held, Memory};
-use crate::session::keep_with;
+use crate::session::{UploadCharge, UserMemory, keep_with};
 
 /// The ends of the paths of the calls whose requests are executed while the call lasts.
 const STREAMS: [&str; 2] = ["/Converse", "/CallStream"];
@@ -30,7 +30,7 @@ const REQUEST_BYTES_FREE: usize = 4 << 10;
 /// whole request, or releases it as [`Undecoded`].
 struct Counted {
     body: Body,
-    held: Held,
+    held: UploadCharge,
 }
 
 impl http_body::Body for Counted {
@@ -78,15 +78,14 @@ impl Undecoded {
 #[derive(Clone)]
 pub struct Sent(pub Arc<Memory>);
 
-/// Charges `memory` with the data of a request.
-pub fn count_request(mut request: Request<Body>, memory: &Arc<Memory>) -> Request<Body> {
+/// Charges a user with the data of a request.
+pub fn count_request(mut request: Request<Body>, user: UserMemory) -> Request<Body> {
     let held = if STREAMS.iter().any(|end| request.uri().path().ends_with(end)) {
-        let limit = "data that a request can have";
-        let undecoded = memory.part(limit, 2 * MESSAGE_BYTES_MAX, STREAM_BYTES_FREE);
-        request.extensions_mut().insert(Undecoded(Arc::clone(&undecoded)));
-        Held::none(&undecoded)
+        let undecoded = user.upload(2 * MESSAGE_BYTES_MAX, STREAM_BYTES_FREE);
+        request.extensions_mut().insert(Undecoded(Arc::clone(&undecoded.account)));
+        undecoded
     } else {
-        Held::none(&memory.part("data that a request can have", usize::MAX, REQUEST_BYTES_FREE))
+        user.upload(usize::MAX, REQUEST_BYTES_FREE)
     };
     request.map(|body| Body::new(Counted { body, held }))
 }

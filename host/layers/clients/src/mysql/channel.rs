@@ -21,6 +21,7 @@ use crate::config::Port;
 use crate::mysql::packet::{Decoder, Violation, encode};
 use crate::query::{Held, Memory};
 use crate::security::{PeerCertificate, Stream, Tls};
+use crate::session::{SESSION_BYTES_FREE, UserMemory};
 
 /// The size at which the output buffer is sent, and the size of each write, in bytes.
 const OUTPUT_BYTES: usize = 64 << 10;
@@ -103,6 +104,8 @@ pub(super) struct Channel {
     write_timeout: Duration,
     /// The memory of the command that is received or executed.
     held: Held,
+    /// The memory of the user, after the login.
+    user: Option<UserMemory>,
 }
 
 impl Channel {
@@ -117,6 +120,7 @@ impl Channel {
     ) -> Self {
         Self {
             held: Held::none(memory),
+            user: None,
             stream,
             certificate: None,
             is_first: true,
@@ -155,6 +159,11 @@ impl Channel {
     /// Returns the verified certificate of the client, if it has sent one.
     pub fn certificate(&self) -> Option<&Arc<PeerCertificate>> {
         self.certificate.as_ref()
+    }
+
+    /// Charges further payloads to the account of a session that has logged in.
+    pub fn charge_to(&mut self, memory: &Arc<Memory>, user: UserMemory) {
+        (self.held, self.user) = (Held::none(memory), Some(user));
     }
 
     /// Sets the maximum size of a received payload, in bytes.
@@ -201,6 +210,11 @@ impl Channel {
             }
             let buffered = self.input.len() + self.decoder.buffered();
             self.held.resize(buffered + INPUT_BYTES).map_err(Broken::Memory)?;
+            if buffered > SESSION_BYTES_FREE
+                && let Some(user) = &self.user
+            {
+                user.check(0).map_err(Broken::Memory)?;
+            }
             self.input.reserve(INPUT_BYTES);
             let bytes_max = match self.is_first {
                 true => self.decoder.missing(&self.input) as u64,

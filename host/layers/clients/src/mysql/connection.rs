@@ -175,6 +175,7 @@ impl Connection {
             Err(End::Silent) => {}
         }
         self.session.admit(login?);
+        self.channel.charge_to(self.session.memory(), self.session.user_memory());
         self.bindings.clear();
         if let Some(database) = database {
             self.session.use_database(&database).await.map_err(End::Farewell)?;

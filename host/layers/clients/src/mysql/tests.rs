@@ -20,7 +20,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::mysql::serve;
-use crate::session::fake::{Fake, FakeServices};
+use crate::session::fake::{Fake, FakeServices, use_up_memory_of_root};
 use crate::session::{PACKET_BYTES_MAX, RESERVED_SESSIONS, Sessions};
 
 const SESSIONS_MAX: usize = 3;
@@ -148,6 +148,15 @@ async fn errors_leave_the_connection_alive() {
         assert_eq!(found, code, "{command}");
     }
     assert_eq!(client.texts("SELECT 1").await, [[Some("SELECT 1".to_owned())]]);
+}
+
+#[tokio::test]
+async fn a_user_without_memory_can_send_only_short_packets() {
+    let (server, mut client) = connected().await;
+    let _unread = use_up_memory_of_root(&server.sessions);
+    assert_eq!(client.texts("SELECT 1").await, [[Some("SELECT 1".to_owned())]]);
+    client.command(3, &vec![b' '; 1 << 20]).await;
+    assert_eq!(client.farewell().await.0, 1037);
 }
 
 #[tokio::test]

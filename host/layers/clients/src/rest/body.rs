@@ -11,7 +11,7 @@ use http_body_util::BodyExt;
 use quorate_wire::{Failure, errors};
 use tokio::time::timeout;
 
-use crate::query::Held;
+use crate::session::UploadCharge;
 
 /// Maximum size of a body in bytes, after it was decompressed. `wit/machine.wit` promises it to
 /// modules.
@@ -25,7 +25,7 @@ pub const BODY_BYTES_MAX: usize = 32 << 20;
 pub async fn receive(
     mut body: Body,
     headers: &HeaderMap,
-    held: &mut Held,
+    held: &mut UploadCharge,
     pause_max: Duration,
 ) -> Result<Vec<u8>, Failure> {
     let announced = headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok());
@@ -110,13 +110,13 @@ fn damaged(error: &std::io::Error) -> Failure {
 /// Bytes that are charged to an account and limited in number.
 struct Limited<'a> {
     bytes: Vec<u8>,
-    held: &'a mut Held,
+    held: &'a mut UploadCharge,
     /// The reason why the last write failed.
     refusal: Option<Failure>,
 }
 
 impl<'a> Limited<'a> {
-    fn new(held: &'a mut Held) -> Self {
+    fn new(held: &'a mut UploadCharge) -> Self {
         Self { bytes: Vec::new(), held, refusal: None }
     }
 

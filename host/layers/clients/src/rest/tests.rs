@@ -17,7 +17,7 @@ use super::*;
 use crate::access::new_api_token;
 use crate::rest::body::BODY_BYTES_MAX;
 use crate::session::credentials::fixture::ETL;
-use crate::session::fake::{Fake, FakeServices};
+use crate::session::fake::{Fake, FakeServices, use_up_memory_of_root};
 use crate::types::Token;
 
 /// A connection to a server with the test backend.
@@ -111,6 +111,16 @@ async fn documents_are_put_between_the_parts_of_the_answer() {
     assert!(head.starts_with("http/1.1 204") && !head.contains("content-length"), "{head}");
     // Nothing of the body that HEAD omits follows.
     assert_eq!(client.ask("GET /document HTTP/1.1", b"").await.1, "<document>");
+}
+
+#[tokio::test]
+async fn a_user_without_memory_can_send_only_short_bodies() {
+    let mut client = Client::connect().await;
+    let _unread = use_up_memory_of_root(&client.services.0);
+    let long = "POST /long HTTP/1.1\r\nContent-Encoding: gzip";
+    assert_eq!(client.ask(long, &gzip(&[b'x'; 1000])).await.1, "1000");
+    let (head, why) = client.ask(long, &gzip(&[b'x'; 100_000])).await;
+    assert!(head.starts_with("http/1.1 503") && head.contains("errno: 1037"), "{head}{why}");
 }
 
 #[tokio::test]

@@ -64,6 +64,12 @@ pub(crate) fn root() -> Login {
     login(&Accounts::default(), 1)
 }
 
+/// Charges the whole part of the memory that `root` can have.
+pub(crate) fn use_up_memory_of_root(sessions: &Sessions) -> query::Held {
+    let bytes = sessions.settings().user_memory_bytes_max;
+    query::Held::existing(&sessions.memory_of(root().caller.id).account, bytes)
+}
+
 /// Returns a login as the user with this number, with all roles.
 pub(crate) fn login(accounts: &Accounts, user: u64) -> Login {
     let caller = accounts.caller(user, None).expect("there is such a user");
@@ -92,6 +98,7 @@ impl Fake {
             trusted: Trusted::new(trusted, Vec::new()),
             is_insecure: true,
             memory: query::Memory::of_frontend(256 << 20),
+            user_memory_bytes_max: 192 << 20,
             version: "8.0.33".to_owned(),
             current_version: "0.1.0 test".to_owned(),
             last_connection: ConnectionId(0),

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::access::{Login, Logins};
 use crate::config::networks::Trusted;
+use crate::incoming::PerUser;
 use crate::query::Memory;
 use crate::session::http::HttpTally;
 use crate::session::tally::{Counted, Tally};
@@ -54,6 +55,8 @@ pub struct Settings {
     pub is_insecure: bool,
     /// The account that is charged with the memory of all clients.
     pub memory: Arc<Memory>,
+    /// The bytes of that account that one user can fill.
+    pub user_memory_bytes_max: usize,
     /// The MySQL version that is reported to clients, in `@@version`.
     pub version: String,
     /// The value of `current_version()`, such as `3.5.0 quorate-0.2.3`.
@@ -100,6 +103,7 @@ pub struct Sessions {
     http: HttpTally,
     requests: Arc<RequestTally>,
     pub(super) watch_streams: super::watch::OpenStreams,
+    pub(super) user_memory: PerUser<Memory>,
     draining: AtomicBool,
     last_steps: CancellationToken,
     started: Instant,
@@ -132,6 +136,7 @@ impl Sessions {
             http: HttpTally::default(),
             requests: Arc::new(RequestTally::new()),
             watch_streams: super::watch::OpenStreams::default(),
+            user_memory: PerUser::default(),
             draining: AtomicBool::new(false),
             last_steps: CancellationToken::new(),
             started: Instant::now(),

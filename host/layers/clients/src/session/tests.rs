@@ -455,6 +455,7 @@ async fn the_memory_of_a_session_is_limited_and_released() {
     assert!(kept > 0);
     session.execute("SELECT rows 1000").await.unwrap();
     assert!(clients.used() > kept + 1_000_000, "an answer counts until the client has it");
+    assert_eq!(session.user_memory().account.used(), clients.used());
     session.forget_answer();
     assert_eq!(clients.used(), kept);
     session.reset();

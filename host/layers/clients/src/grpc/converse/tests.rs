@@ -18,7 +18,7 @@ use crate::proto::client::{
     ConverseRequest, ConverseResponse, ExecuteRequest, execute_request, execute_response,
 };
 use crate::session::credentials::fixture::DB_ADMIN;
-use crate::session::fake::{Fake, FakeServices};
+use crate::session::fake::{Fake, FakeServices, use_up_memory_of_root};
 
 /// Time limit of each condition.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -204,6 +204,22 @@ async fn a_stream_whose_unread_answers_use_up_the_memory_ends_and_frees_it() {
     };
     assert_eq!(end.metadata().get("mysql-errno").unwrap(), "1037");
     server.until("the memory is free", |_| memory.used() < STREAM_BYTES_MAX).await;
+}
+
+#[tokio::test]
+async fn a_user_without_memory_can_send_only_short_requests() {
+    let server = Server::open().await;
+    server.fake.close(&[]);
+    let _unread = use_up_memory_of_root(&server.sessions);
+    let mut greedy = server.stream("root:secret").await.unwrap();
+    greedy.payload(1, 1000).await;
+    assert_eq!(greedy.answer().await.unwrap(), (1, Code::Ok));
+    greedy.payload(2, 200_000).await;
+    assert_eq!(greedy.answer().await.unwrap_err().metadata().get("mysql-errno").unwrap(), "1037");
+
+    let mut other = server.stream("etl:p w%").await.unwrap();
+    other.payload(1, 200_000).await;
+    assert_eq!(other.answer().await.unwrap(), (1, Code::Ok));
 }
 
 #[tokio::test]

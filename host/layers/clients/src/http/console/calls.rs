@@ -23,7 +23,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::access::Login;
 use crate::http::Services;
-use crate::query::Held;
+use crate::query::{Held, Memory};
 use crate::session::credentials::{Credentials, Peer, authenticate};
 use crate::session::{
     Consistency, FrontendServices, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session, Sessions,
@@ -53,11 +53,16 @@ pub(super) fn not_logged_in(failure: Failure) -> Response {
 
 /// Returns the answer to a call of a user. It is charged until the client has received it.
 pub(super) fn answer(sessions: &Sessions, result: Result<Vec<u8>, Failure>) -> Response {
+    charged_answer(&sessions.settings().memory, result)
+}
+
+/// Returns an answer that may be long, and charges it to the account of its user.
+pub(super) fn charged_answer(memory: &Arc<Memory>, result: Result<Vec<u8>, Failure>) -> Response {
     let body = result.unwrap_or_else(|failure| {
         let Failure { code, sqlstate, message } = shortened(failure);
         json!({ "error": message, "code": code, "sqlstate": sqlstate }).to_string().into_bytes()
     });
-    let held = Held::existing(&sessions.settings().memory, body.len());
+    let held = Held::existing(memory, body.len());
     ([(CONTENT_TYPE, "application/json")], keep_with(body.into(), held)).into_response()
 }
 
@@ -152,7 +157,8 @@ pub(super) async fn statement(
     body: Body,
 ) -> Response {
     let sessions = services.sessions();
-    answer(sessions, run(sessions, &peer, login, body).await)
+    let user = sessions.memory_of(login.caller.id);
+    charged_answer(&user.account, run(sessions, &peer, login, body).await)
 }
 
 async fn run(

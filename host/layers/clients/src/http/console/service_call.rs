@@ -13,7 +13,7 @@ use quorate_wire::{Failure, Header, HttpRequest, percent_encode};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::calls::{answer, invalid, open, receive};
+use super::calls::{charged_answer, invalid, open, receive};
 use super::modules;
 use crate::access::Login;
 use crate::http::Services;
@@ -43,7 +43,8 @@ pub(super) async fn call(
     body: Body,
 ) -> Response {
     let sessions = services.sessions();
-    answer(sessions, run(sessions, &peer, login, &name, &headers, body).await)
+    let user = sessions.memory_of(login.caller.id);
+    charged_answer(&user.account, run(sessions, &peer, login, &name, &headers, body).await)
 }
 
 async fn run(

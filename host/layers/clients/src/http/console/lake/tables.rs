@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use crate::access::Login;
 use crate::http::Services;
-use crate::http::console::calls::{answer, open};
+use crate::http::console::calls::{charged_answer, open};
 use crate::session::credentials::Peer;
 use crate::session::{HttpReply, Sessions};
 
@@ -58,6 +58,7 @@ pub(super) async fn table(
 ) -> Response {
     let snapshots = if history.snapshots.as_deref() == Some("all") { "all" } else { "refs" };
     let sessions = services.sessions();
+    let user = sessions.memory_of(login.caller.id);
     let loaded = asked.get((sessions, &peer, login), "", format!("snapshots={snapshots}")).await;
-    answer(sessions, loaded.map(|reply| reply.body.concat()))
+    charged_answer(&user.account, loaded.map(|reply| reply.body.concat()))
 }
