@@ -3,6 +3,7 @@
 //! The frontend sees a cgroup of 1 GiB. The kernel does not enforce it, so each test compares the
 //! peak of the process with it.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -10,8 +11,11 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
+use quorate_tests::application::{Answered, Application};
+use quorate_tests::typescript::TypeScriptProject;
+use quorate_tests::watch::{Watch, query};
 use quorate_tests::{Cluster, Frontend, eventually_within, lake, modules};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::budgets::limit;
 
@@ -138,6 +142,106 @@ fn the_largest_reads_are_answered_or_refused() {
         errors_of(&frontend, clients, statement);
     }
     frontend.mariadb().ok("PUT afterwards 1");
+}
+
+#[test]
+fn the_longest_batches_and_shared_requests_and_the_largest_events_all_succeed_together() {
+    const CALLS: usize = 1000;
+    let dir = crate::folder();
+    let frontend = on_small_machine(dir.path(), Some(modules::SEATS));
+    let seats = Application::new(&frontend, "seats");
+
+    // Each call publishes its text, and these streams read none of that until the end.
+    let follow = |_| seats.follow("topics=notices").expect("the stream begins");
+    let mut streams: Vec<_> = (0..48).map(follow).collect();
+    let notice = |bytes: usize| json!({"text": "x".repeat(bytes), "role": null});
+    let call = json!({"call": "notify", "arguments": notice(900)});
+    let batch = json!({"calls": vec![call; CALLS]});
+    let shared = |client: usize| {
+        let key = |number: usize| format!("{client}-{number}");
+        let call = |number| json!({"call": "notify", "arguments": notice(900), "key": key(number)});
+        (0..CALLS).map(call).collect::<Value>()
+    };
+
+    // The last two columns are the place of the results in the answer, and their number.
+    for (clients, path, bodies, place, count) in [
+        (48, "notify", vec![notice(1_000_000)], "", None),
+        (32, "batch.json", vec![batch], "/results", Some(CALLS)),
+        (16, "calls.json", (0..16).map(shared).collect(), "", Some(CALLS)),
+    ] {
+        let answers = at_once(clients, |number| {
+            let client = seats.with("Quorate-Order", &format!("c{clients}c{number}.1"));
+            client.call(path, &bodies[number % bodies.len()])
+        });
+        assert_peak_below(&frontend, MACHINE_BYTES, path);
+        for Answered { status, body, .. } in answers {
+            let results = body.pointer(place).and_then(Value::as_array).map(Vec::len);
+            assert_eq!((status, results), (200, count), "{path}: {}", body["message"]);
+        }
+    }
+    assert_eq!(streams[0].next().expect("the stream has events").name, "notices");
+}
+
+#[test]
+fn the_largest_streams_of_live_queries_get_results_or_passing_errors() {
+    const QUERIES: usize = 256;
+    let dir = crate::folder();
+    let frontend = on_small_machine(dir.path(), Some(modules::BOARD));
+    let board = Application::new(&frontend, "board");
+
+    // Only the results differ between streams. Together they need more than a user can have.
+    let longest_arguments: fn(usize) -> Value =
+        |id| query("many", json!({"ids": vec![1000 + id % QUERIES; 780]}));
+    let long_result: fn(usize) -> Value = |id| query("text", json!({"id": id, "bytes": 250_000}));
+    for (clients, load, query_of) in
+        [(32, "1 MiB of arguments", longest_arguments), (4, "long results", long_result)]
+    {
+        let opened = at_once(clients, |number| {
+            let named = |at: usize| (at.to_string(), query_of(number * QUERIES + at));
+            Watch::open(&board, &Value::Object((0..QUERIES).map(named).collect()))
+        });
+        assert_peak_below(&frontend, MACHINE_BYTES, load);
+
+        let mut statuses = BTreeSet::new();
+        for stream in opened {
+            let status_of = |result: &Value| result["status"].as_u64().unwrap_or(200);
+            match stream {
+                Ok(stream) => statuses.extend(stream.results.values().map(status_of)),
+                Err(refusal) => statuses.extend([u64::from(refusal.status)]),
+            }
+        }
+        statuses.remove(&503);
+        assert_eq!(statuses, BTreeSet::from([200]), "{load}");
+    }
+}
+
+#[test]
+fn a_module_with_the_most_memory_and_fuel_can_use_them_for_many_clients() {
+    const SERVICE: &str = "src/service.ts";
+    let dir = crate::folder();
+    let project = TypeScriptProject::new(&dir.path().join("tasks"), "tasks");
+    let limits = "service({ limits: { fuel: 20_000_000_000, memoryBytes: 256 << 20 } });";
+    project.edit(SERVICE, "service();", limits);
+    let calls = "const hoard = () => new Uint8Array(160 << 20).fill(1).length;
+        app.command('hoard', { result: t.u32 }, hoard);
+        app.query('peek', { result: t.u32 }, hoard);
+        const later = app.queue('later', { key: t.i32, payload: t.string }, () => {});
+        app.command('plan', {}, () => {
+          const payload = 'x'.repeat(65_000);
+          for (let key = 0; key < 1024; key++) later.put(key, Date.now() + 86_400_000, payload);
+        });
+        /** The name of an entry";
+    project.edit(SERVICE, "/** The name of an entry", calls);
+    let frontend = on_small_machine(&dir.path().join("fe1"), Some(&project.component("1.0.0")));
+    let tasks = Application::new(&frontend, "tasks");
+
+    for (clients, call, allowed) in
+        [(12, "hoard", vec![200]), (12, "peek", vec![200, 503]), (6, "plan", vec![200])]
+    {
+        let answers = at_once(clients, |_| tasks.call(call, &json!({})));
+        assert_peak_below(&frontend, MACHINE_BYTES, call);
+        assert!(answers.iter().all(|it| allowed.contains(&it.status)), "{call}: {answers:?}");
+    }
 }
 
 #[test]
