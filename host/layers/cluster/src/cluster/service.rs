@@ -192,9 +192,8 @@ impl Answering {
         let known = self.registered_at(&address);
         let founded = self.cluster().machine().view().cluster();
         if known.is_none() && founded.is_some() && !self.cluster().hears_leader() {
-            return Err(Status::unavailable(format!(
-                "it does not know {address}, and has no leader that could add it. {MAJORITY_CURE}"
-            )));
+            let reason = format!("it does not know {address}, and has no leader that could add it");
+            return Err(Status::unavailable(format!("{reason}. {MAJORITY_CURE}")));
         }
         let (Some((node, frontend)), Some((cluster, generation))) = (known, founded) else {
             return unregistered();
