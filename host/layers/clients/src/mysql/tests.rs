@@ -428,6 +428,7 @@ async fn small_commands_are_answered() {
     client.command(9, b"").await;
     assert!(client.receive().await.unwrap().starts_with(b"Uptime: "));
     client.command(4, b"t\0").await;
+    assert!(client.receive().await.unwrap().starts_with(b"\x03def"));
     assert_eq!(client.receive().await.unwrap()[0], 0xfe);
     client.command(1, b"").await;
     assert_eq!(client.receive().await, None);
