@@ -135,6 +135,7 @@ fn read_value<T: DeserializeOwned>(json: &[u8], start: usize) -> Option<(T, usiz
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)]
     use super::*;
 
     const DEFAULTS: &str = r#"shop/sizes {"a":1}"#;
