@@ -85,7 +85,9 @@ class Chaos:
             self.meet(fate, request)
 
     def meet(self, fate, request):
-        target, path, headers = request.server.target, request.path, dict(request.headers)
+        target, path = request.server.target, request.path
+        # The clients spell the names differently, and a request must not have two lengths.
+        headers = {name.title(): value for name, value in request.headers.items()}
 
         def send(body=request.body, **further):
             sent = headers | {"Content-Length": len(body)} | further
