@@ -101,7 +101,7 @@ fn certificates(config: &Config, joins: bool) -> Checked {
 }
 
 /// Checks that a frontend which is registered in a network does not listen on this machine only.
-/// One that is alone still serves local clients, so it gets a warning.
+/// The only frontend of a cluster still serves local clients, so the check only warns about it.
 fn lost_address(config: &Config, joins: bool) -> Checked {
     if !config.bind_address.is_loopback() {
         return Ok(Vec::new());
