@@ -131,9 +131,10 @@ impl Starter {
         if !is_daemon {
             return Ok(Self { parent: None, systemd });
         }
-        // A frontend that has started again in order to heal has its session already.
-        if rustix::process::getsid(None) != Ok(rustix::process::getpid()) {
-            rustix::process::setsid().context("cannot start a new session")?;
+        match rustix::process::setsid() {
+            // A frontend that has started again in order to heal leads its session already.
+            Ok(_) | Err(rustix::io::Errno::PERM) => {}
+            Err(error) => return Err(error).context("cannot start a new session"),
         }
         let socket = io::stdin().as_fd().try_clone_to_owned().context("cannot use the socket")?;
         Ok(Self { parent: Some(UnixStream::from(socket)), systemd })
