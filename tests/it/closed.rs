@@ -104,6 +104,24 @@ fn a_local_command_names_the_file_that_a_new_password_has_outdated() {
     local(&frontend, &["sql", "SELECT 1"]).expect(0, &[]);
 }
 
+#[test]
+fn a_start_with_a_damaged_ca_names_its_files_and_the_cure() {
+    let dir = crate::folder();
+    let mut frontend = closed(dir.path(), None);
+    start(&mut frontend);
+    frontend.stop();
+
+    for name in ["ca.key", "ca.crt"] {
+        let file = frontend.secret_file(name);
+        let whole = fs::read(&file).expect("the file was generated");
+        fs::write(&file, &whole[..whole.len() / 2]).expect("a test may write files");
+        frontend.start();
+        frontend.expect_end(1, &["secrets/ca.crt and ca.key", "from another frontend"]);
+        fs::write(&file, whole).expect("a test may write files");
+    }
+    frontend.start_and_wait();
+}
+
 fn restore(backup: &str, frontend: &Frontend) {
     let (meta_dir, port) = (frontend.meta_dir(), frontend.edit_log_port().to_string());
     let meta_dir = meta_dir.to_string_lossy();

@@ -78,14 +78,20 @@ impl Files {
         let found = settings.dir.as_deref().map(Self::read).transpose()?;
         let Some(dir) = authority_dir(settings) else { return Ok(found) };
         let secrets = ClusterSecrets::read(settings)?;
-        let missing = || format!("{} is missing", dir.join(CA).display());
-        let authority = secrets.authority().ok_or_else(missing)?;
+        let unusable = |reason: String| {
+            format!(
+                "check {} and {CA_KEY}: {reason}. Copy both from another frontend of the cluster. \
+                 A frontend that is alone makes a new CA if you delete both",
+                dir.join(CA).display()
+            )
+        };
+        let authority = secrets.authority().ok_or_else(|| unusable(format!("{CA} is missing")))?;
 
         // `http_hosts` may have a final dot, or a text that is no name at all.
         let hosts = hosts.iter().map(|host| host.trim_end_matches('.').to_owned());
         let hosts: Vec<_> = hosts.filter(|host| Address::is_host(host)).collect();
         let node = authority.issue_for_frontend(&hosts, ISSUED_DAYS);
-        let node = node.map_err(|error| format!("{}: {error}", dir.display()))?;
+        let node = node.map_err(|error| unusable(error.to_string()))?;
 
         let mut files = found.unwrap_or_default();
         files.contents.extend([
