@@ -100,6 +100,14 @@ def test_a_value_that_json_would_change_is_refused(server, module):
     assert module.call("put", wide=2**70, pair=(1, 2)) == {"wide": 2**70, "pair": [1, 2]}
 
 
+@pytest.mark.parametrize("body", [b"", b'{"cut": ', b"<html>"])
+def test_a_success_that_is_no_json_is_asked_for_again_with_the_same_key(server, module, body):
+    server.on_post = in_turn(lambda request: request.answer(200, body), echo)
+    assert module.call("put", value=1) == {"value": 1}
+    first, second = (post.headers["Idempotency-Key"] for post in server.posts)
+    assert first == second
+
+
 def test_commands_wait_and_share_a_request_and_a_query_does_not_wait(server, module):
     with ExitStack() as ending:
         released = hold_first(server, ending)

@@ -56,6 +56,22 @@ fn a_running_frontend_whose_snapshot_shares_the_damage_copies_the_state_and_keep
 }
 
 #[test]
+fn a_snapshot_that_misses_a_deleted_file_of_the_state_begins_the_healing() {
+    let mut cluster = Cluster::start_with(2, Some(modules::KV));
+    let frontend = &mut cluster.frontends[1];
+    let client = frontend.mariadb();
+    client.ok("PUT kept 1; ALTER SYSTEM CREATE IMAGE; PUT later 2");
+    for table in files(&state_in(&frontend.meta_dir()), ".sst") {
+        fs::remove_file(table).expect("a test may remove files");
+    }
+
+    assert!(client.run("ALTER SYSTEM CREATE IMAGE").is_err());
+    wait_healed(frontend, 1);
+    let rows = eventually("it serves", || client.run("RANGE k m LIMIT 10").ok());
+    assert_eq!(rows.column("value"), ["1", "2"]);
+}
+
+#[test]
 fn a_voter_with_a_damaged_log_keeps_its_data_and_does_not_vote_until_a_majority_replaces_it() {
     let mut cluster = Cluster::start_with(3, Some(modules::KV));
     let [leader, damaged, absent] = cluster.leader_and_followers();
