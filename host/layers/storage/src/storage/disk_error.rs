@@ -45,11 +45,12 @@ impl DiskError {
         // part of strerror(EDQUOT) that glibc and musl share.
         let texts = ["No space left on device", "uota exceeded"];
         let says = |text: &str| error.as_ref().contains(text);
-        // A wrong digit in the file `CURRENT` names a manifest that does not exist.
-        let lacks_manifest = says("No such file or directory") && says("/MANIFEST-");
+        // A file was deleted, or a wrong digit in `CURRENT` names a manifest that does not exist.
+        let lacks_file = says("No such file or directory")
+            && ["/MANIFEST-", ".sst", ".log"].into_iter().any(says);
         let kind = if texts.into_iter().any(says) {
             StorageErrorKind::Full
-        } else if error.kind() == rocksdb::ErrorKind::Corruption || lacks_manifest {
+        } else if error.kind() == rocksdb::ErrorKind::Corruption || lacks_file {
             StorageErrorKind::Damage
         } else {
             StorageErrorKind::Disk
