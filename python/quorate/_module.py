@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-import json
 import math
 import re
 import time
@@ -130,8 +129,8 @@ class Module:
         listed = [{"call": name, "arguments": arguments} for name, arguments in pairs]
         session = self._sessions.current()
         call = Call(BATCH, encoded({"atomic": bool(atomic), "calls": listed}), self._key)
-        body = session.call(call, self._timeout).body
-        has_digits = QUOTED_WIDE_DIGITS.search(body)
+        reply = session.call(call, self._timeout)
+        has_digits = QUOTED_WIDE_DIGITS.search(reply.body)
 
         def result_of(name: str, outcome: dict[str, Any]) -> object:
             if "result" not in outcome:
@@ -139,7 +138,7 @@ class Module:
             result = outcome["result"]
             return session.decoder.widened(result, ("call", name)) if has_digits else result
 
-        outcomes = zip(pairs, json.loads(body)["results"], strict=True)
+        outcomes = zip(pairs, reply.value["results"], strict=True)
         return [result_of(name, outcome) for (name, _), outcome in outcomes]
 
     def watch(self, name: str, /, **arguments: object) -> Watch[Any]:
@@ -165,7 +164,7 @@ class Module:
 
 
 def _result(session: Session, call: Call, reply: Reply) -> Any:  # noqa: ANN401
-    return session.decoder.decoded(reply.body, ("call", call.name))
+    return session.decoder.decoded(reply.value, reply.body, ("call", call.name))
 
 
 def _checked(name: str, kind: str) -> str:

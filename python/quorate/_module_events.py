@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -126,7 +127,8 @@ class Events[Item]:
                 return None
             event = follower.take()
             self.position = position = event.position or ""
-        return Event(event.name, self._decoder.decoded(event.data, ("topic", event.name)), position)
+        data = self._decoder.decoded(json.loads(event.data), event.data, ("topic", event.name))
+        return Event(event.name, data, position)
 
     def _skip_heartbeats(self) -> bool:
         """Returns whether an event is waiting. Only the host's own names have a dot."""

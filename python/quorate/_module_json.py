@@ -101,8 +101,8 @@ class Decoder:
             raise QuorateError(problem) from None
         return self._description
 
-    def decoded(self, text: bytes, origin: Origin) -> Any:  # noqa: ANN401
-        value = json.loads(text)
+    def decoded(self, value: object, text: bytes, origin: Origin) -> Any:  # noqa: ANN401
+        """Returns the value that was read from a text, with its wide integers as numbers."""
         return self.widened(value, origin) if QUOTED_WIDE_DIGITS.search(text) else value
 
     def widened(self, value: object, origin: Origin) -> Any:  # noqa: ANN401

@@ -17,6 +17,7 @@ from collections.abc import Callable, Container
 from concurrent.futures import CancelledError
 from dataclasses import dataclass, field
 from http import HTTPStatus
+from typing import Any
 
 from quorate._module_attempts import Retries, Route, Success, unreachable
 from quorate._module_http import NoAnswer, Request
@@ -38,6 +39,12 @@ class Reply:
 
     body: bytes
     position: str
+    #: The JSON of the body. A proxy may have cut or replaced it, so the lane reads it.
+    value: Any
+
+    @staticmethod
+    def of(body: bytes, position: str) -> Reply:
+        return Reply(body, position, json.loads(body))
 
 
 @dataclass(eq=False)
@@ -184,11 +191,11 @@ class Lane:
             return [answer] * calls if calls == 1 or answer.is_transient else []
 
         self._can_share = answer.answer.outcome is not None
-        if calls == 1:
-            return [Reply(answer.body, answer.answer.position)]
         try:
+            if calls == 1:
+                return [Reply.of(answer.body, answer.answer.position)]
             return [
-                Reply(it["body"].encode(), it.get("position", ""))
+                Reply.of(it["body"].encode(), it.get("position", ""))
                 if it["status"] == HTTPStatus.OK
                 else Refusal.of(it["status"], it["body"].encode(), it["outcome"])
                 for it in json.loads(answer.body)

@@ -61,7 +61,11 @@ class Refusal:
 def _verdict_on(status: int, error: str | None) -> str:
     if error in KEPT:
         return "final"
-    if error in PASSING or status in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS):
+    if error in PASSING or status == HTTPStatus.TOO_MANY_REQUESTS:
         return "retry"
-    is_lasting = status == HTTPStatus.NOT_IMPLEMENTED or error == "MODULE_ABORTED"
-    return "refused" if status < HTTPStatus.INTERNAL_SERVER_ERROR or is_lasting else "unknown"
+    if status == HTTPStatus.NOT_IMPLEMENTED or error == "MODULE_ABORTED":
+        return "refused"
+    # With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
+    if status == HTTPStatus.REQUEST_TIMEOUT or status > HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE:
+        return "unknown"
+    return "refused"

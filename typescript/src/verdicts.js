@@ -38,8 +38,10 @@ export function verdictOn(failure) {
 
   const { error = "", status = 0 } = failure;
   if (KEPT.includes(error)) return "final";
-  if (PASSING.includes(error) || status === 408 || status === 429) return "retry";
-  return status < 500 || status === 501 || error === "MODULE_ABORTED" ? "refused" : "unknown";
+  if (PASSING.includes(error) || status === 429) return "retry";
+  // With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
+  const isRefusal = status !== 408 && (status <= 431 || status === 501);
+  return isRefusal || error === "MODULE_ABORTED" ? "refused" : "unknown";
 }
 
 /**
