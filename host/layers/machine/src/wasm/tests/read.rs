@@ -43,10 +43,16 @@ fn a_write_or_an_event_in_a_read_only_call_traps() {
 #[test]
 fn a_trap_a_refusal_and_a_limit_are_told_apart() {
     assert!(matches!(evaluate("t"), Err(ReadError::Trap(_))));
-    assert!(matches!(evaluate("m"), Err(ReadError::Trap(_))));
     assert!(matches!(evaluate("r"), Err(ReadError::Trap(_))));
-    assert!(matches!(evaluate("k"), Err(ReadError::Trap(_))));
     assert!(matches!(evaluate("j"), Err(ReadError::Trap(_))));
+    for (request, code, number) in [
+        ("k", 1153, "a key: at most 4096 bytes"),
+        ("saz\0", 1153, "the rows of a page: at most 1024"),
+        ("m", 1041, "1073741824 bytes"),
+    ] {
+        let failure = evaluate(request).unwrap_err().failure();
+        assert!(failure.code == code && failure.message.contains(number), "{failure}");
+    }
     let refused = Failure::new(1050, "42S01", "refused");
     assert_eq!(evaluate("f"), Err(ReadError::Failure(refused.clone())));
     assert_eq!(evaluate("f").unwrap_err().failure(), refused);
