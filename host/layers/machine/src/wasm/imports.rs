@@ -127,13 +127,13 @@ fn get_many(mut cx: Cx<'_>, (keys,): (List,)) -> wasmtime::Result<(Vec<u8>,)> {
     let mut out = Writer::new();
     for key in &asked {
         if key.len() > KEY_BYTES_MAX {
-            return Err(ImportError::Limit("a key").into());
+            return Err(ImportError::ByteLimit("a key", KEY_BYTES_MAX).into());
         }
         let full = [&cx.data().prefix[..], key].concat();
         let value = cx.data().space.get(&full).map_err(ImportError::from)?;
         out.optional_bytes(value.as_deref());
         if out.len() > MANY_BYTES_MAX {
-            return Err(ImportError::Limit("the values of a get-many").into());
+            return Err(ImportError::ByteLimit("the values of a get-many", MANY_BYTES_MAX).into());
         }
     }
     charge(&mut cx, |_| 0, out.len())?;
@@ -201,7 +201,7 @@ fn scan(
     });
     cx.data().may_read()?;
     if !(1..=PAGE_ROWS_MAX).contains(&max_rows) {
-        return Err(ImportError::Limit("the rows of a page").into());
+        return Err(ImportError::CountLimit("the rows of a page", PAGE_ROWS_MAX as usize).into());
     }
     let (low, high) = bounds(&cx, &low, &high)?;
     let range = Range { low: &low, high: &high, reverse };
@@ -402,7 +402,10 @@ fn bounded<'a>(
     bytes_max: usize,
     what: &'static str,
 ) -> Result<&'a [u8], ImportError> {
-    if list.len() > bytes_max { Err(ImportError::Limit(what)) } else { Ok(list.as_le_slice(cx)) }
+    if list.len() > bytes_max {
+        return Err(ImportError::ByteLimit(what, bytes_max));
+    }
+    Ok(list.as_le_slice(cx))
 }
 
 /// Returns a key of the module with its prefix, as the store has it.
