@@ -13,7 +13,7 @@ use crate::backend::lifecycle::reasons::sees_panics;
 use crate::session::Request;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, Rejection};
-use crate::wasm::{KEY_BYTES_MAX, REPLY_BYTES_MAX, ReadError, VALUE_BYTES_MAX, WRITTEN_ROWS_MAX};
+use crate::wasm::{ReadError, command_limits};
 
 /// Returns a failure of the host that may be gone at the next attempt, or on another frontend.
 pub fn passing(request: &Request, failure: Failure) -> Failure {
@@ -42,14 +42,7 @@ pub fn rejected(request: &Request, rejection: Rejection) -> Failure {
 /// digests cover them. `fuel` is that of a command, unless the message has it already.
 pub fn with_limits(mut failure: Failure, rejection: Rejection, fuel: Option<u64>) -> Failure {
     if rejection == Rejection::Limit {
-        failure.message += &format!(
-            ". A command may write 64 MiB in {WRITTEN_ROWS_MAX} rows, with keys of {} KiB and \
-             values of {} MiB; reply with {} MiB; publish 1024 events with 1 MiB in all; and \
-             change 1024 jobs, with keys of 1 KiB and payloads of 64 KiB",
-            KEY_BYTES_MAX >> 10,
-            VALUE_BYTES_MAX >> 20,
-            REPLY_BYTES_MAX >> 20
-        );
+        failure.message += &format!(". {}", command_limits());
     } else if let (Rejection::OutOfFuel, Some(fuel)) = (rejection, fuel) {
         failure.message += &format!(". A command of this module has {fuel} units of fuel");
     }

@@ -25,6 +25,7 @@ use wasmtime::component::{LinkerInstance, WasmList, WasmStr};
 use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
 use super::call_error::{ImportError, panic_in};
+use super::entry::REPLY_BYTES_MAX;
 use super::overlay::successor;
 use super::prices::Prices;
 use super::tracer::{Data, Datum, SHOWN_PAIRS_MAX};
@@ -36,7 +37,7 @@ use crate::types::{Pairs, Range, Scan};
 /// The maximum length of a key in the module's store, in bytes.
 pub const KEY_BYTES_MAX: usize = 4 << 10;
 /// The maximum length of a value in the module's store, in bytes.
-pub const VALUE_BYTES_MAX: usize = 1 << 20;
+const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of rows that a scan may ask for.
 pub const PAGE_ROWS_MAX: u32 = 1024;
 /// The maximum bytes of keys and values in one page of a scan. A larger first pair is returned
@@ -68,6 +69,21 @@ const TRACE_LINE_BYTES_MAX: usize = 1 << 10;
 
 pub(super) type Cx<'a> = StoreContextMut<'a, Call>;
 type List = WasmList<u8>;
+
+/// Returns the size limits of a command as a sentence for its client.
+pub fn command_limits() -> String {
+    let [key, job_key, payload] =
+        [KEY_BYTES_MAX, JOB_KEY_BYTES_MAX, JOB_PAYLOAD_BYTES_MAX].map(|bytes| bytes >> 10);
+    let [value, reply, events] =
+        [VALUE_BYTES_MAX, REPLY_BYTES_MAX, EVENT_BYTES_MAX].map(|bytes| bytes >> 20);
+    format!(
+        "A command may write {} MiB in {WRITTEN_ROWS_MAX} rows, with keys of {key} KiB and values \
+         of {value} MiB; reply with {reply} MiB; publish {EVENTS_MAX} events with {events} MiB in \
+         all; and change {JOB_CHANGES_MAX} jobs, with keys of {job_key} KiB and payloads of \
+         {payload} KiB",
+        WRITTEN_BYTES_MAX >> 20
+    )
+}
 
 pub(super) fn link_context(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("current", current)?;
