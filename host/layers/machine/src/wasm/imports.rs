@@ -66,6 +66,8 @@ pub const WRITTEN_ROWS_MAX: usize = 1_000_000;
 /// dropped. These limits change no outcome.
 const TRACE_LINES_MAX: u32 = 64;
 const TRACE_LINE_BYTES_MAX: usize = 1 << 10;
+/// The memory that a trial is charged for a written row besides its key and value, in bytes.
+const ROW_BYTES: usize = 192;
 
 pub(super) type Cx<'a> = StoreContextMut<'a, Call>;
 type List = WasmList<u8>;
@@ -165,7 +167,7 @@ fn put(mut cx: Cx<'_>, (key, value): (List, List)) -> wasmtime::Result<()> {
     let value = Bytes::copy_from_slice(bounded(&cx, &value, VALUE_BYTES_MAX, "a value")?);
     charge(&mut cx, |price| price.call + price.write, key.len() + value.len())?;
     cx.data_mut().space.put(key, value);
-    check_written(&cx)?;
+    check_written(&mut cx)?;
     given(&cx, Vec::new);
     Ok(())
 }
@@ -176,7 +178,7 @@ fn delete(mut cx: Cx<'_>, (key,): (List,)) -> wasmtime::Result<()> {
     let key = full_key(&cx, &key, KEY_BYTES_MAX)?;
     charge(&mut cx, |price| price.call + price.write, key.len())?;
     cx.data_mut().space.delete(key);
-    check_written(&cx)?;
+    check_written(&mut cx)?;
     given(&cx, Vec::new);
     Ok(())
 }
@@ -198,7 +200,7 @@ pub(super) fn delete_range(
         let step = cx.data_mut().space.delete_step(&low, &high, left).map_err(ImportError::from)?;
         (rows, next) = (rows + step.rows, step.next);
         charge(&mut cx, |price| price.seek + step.rows * (price.row + price.write), step.bytes)?;
-        check_written(&cx)?;
+        check_written(&mut cx)?;
     }
     let own = cx.data().prefix.len();
     let next = next.map(|next| next[own..].to_vec());
@@ -436,10 +438,14 @@ fn bounds(cx: &Cx<'_>, low: &List, high: &List) -> Result<(Bytes, Bytes), Import
     Ok((full_key(cx, low, KEY_BYTES_MAX + 1)?, full_key(cx, high, KEY_BYTES_MAX + 1)?))
 }
 
-fn check_written(cx: &Cx<'_>) -> wasmtime::Result<()> {
-    let Call { space, written_rows_max, .. } = cx.data();
+fn check_written(cx: &mut Cx<'_>) -> wasmtime::Result<()> {
+    let Call { space, written_rows_max, memory, .. } = cx.data_mut();
     if space.written_bytes() > WRITTEN_BYTES_MAX || space.top().len() > *written_rows_max {
         return Err(ImportError::Limit("a command's writes").into());
+    }
+    if let Some(meter) = &mut memory.meter {
+        memory.written_bytes = space.written_bytes() as usize + space.top().len() * ROW_BYTES;
+        meter(memory.held_bytes + memory.written_bytes)?;
     }
     Ok(())
 }
