@@ -79,6 +79,8 @@ mod tests {
     fn a_negative_number_after_a_minus_makes_no_comment() {
         let bound = bind("SELECT 1-? FROM t WHERE a = ?", &["-1".into(), "2".into()]).unwrap();
         assert_eq!(bound, "SELECT 1- -1 FROM t WHERE a = 2");
+        let bound = bind("SELECT 1--?, 1---?", &["-1".into(), " -1".into()]).unwrap();
+        assert_eq!(bound, "SELECT 1--(-1), 1---( -1)");
     }
 
     #[test]

@@ -235,6 +235,7 @@ mod tests {
     fn statements_end_with_a_semicolon_or_a_backslash_and_g() {
         assert_eq!(cut(r"a; b\G c \g d\G;; e\Gf"), ["a", "b!", "c", "d!", "e!", "f"]);
         assert_eq!(cut("a\\G -- done"), ["a!"]);
+        assert_eq!(cut("SELECT 5--1; b"), ["SELECT 5--1", "b"]);
     }
 
     #[test]

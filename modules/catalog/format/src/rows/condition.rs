@@ -198,3 +198,15 @@ impl fmt::Display for Test {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_condition_keeps_its_comment_without_a_blank() {
+        let plain = parse("amount >= 0");
+        assert!(plain.is_ok());
+        assert_eq!(parse("amount >= 0 --cents"), plain);
+    }
+}
