@@ -294,6 +294,8 @@ async fn installed(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    mod sessions;
+
     use quorate_wire::Column;
 
     use super::*;
