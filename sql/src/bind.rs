@@ -46,11 +46,14 @@ pub fn bind(text: &str, literals: &[String]) -> Result<String, ParseError> {
     let mut at = 0;
     for (offset, literal) in offsets.into_iter().zip(literals) {
         bound.push_str(&text[at..offset]);
-        // Without the blank, `a-?` and -1 would make a comment.
-        if bound.ends_with('-') && literal.starts_with('-') {
-            bound.push(' ');
+        // A blank after `--` would make a comment. For StarRocks, so would `a-?` and -1.
+        if bound.ends_with("--") {
+            bound.extend(["(", literal.as_str(), ")"]);
+        } else if bound.ends_with('-') && literal.starts_with('-') {
+            bound.extend([" ", literal.as_str()]);
+        } else {
+            bound.push_str(literal);
         }
-        bound.push_str(literal);
         at = offset + 1;
     }
     bound.push_str(&text[at..]);

@@ -105,7 +105,7 @@ impl Script {
     /// Returns whether the next line ends in a remark that only an LF would end.
     pub fn ends_in_remark(&self, line: &str) -> bool {
         (line.contains('#') || line.contains("--")) && {
-            let text = format!("{}{line};", self.rest);
+            let text = format!("{}{line}\r;", self.rest);
             tokens(&text).is_ok_and(|all| all.last().is_none_or(|last| last.start + 1 < text.len()))
         }
     }
