@@ -14,8 +14,8 @@ pub fn blanked(text: &str) -> Cow<'_, str> {
     let Ok(all) = tokens(text) else { return text.into() };
     let mut plain = String::with_capacity(text.len());
     for token in all {
-        // A blank would turn two minus signs into a comment. No such statement is valid.
-        if plain.ends_with("--") {
+        // A blank would turn two minus signs into a comment.
+        if plain.ends_with("--") && plain.len() < token.start {
             return text.into();
         }
         let gap = text[plain.len()..token.start].bytes();
