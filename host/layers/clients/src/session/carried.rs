@@ -153,7 +153,9 @@ impl Session {
         }
 
         let place = Place::parse(state.database.as_deref().unwrap_or_default());
-        lines.extend(place.catalog.map(|name| format!("SET CATALOG {}", quote_ident(name))));
+        if place.catalog.is_some() || state.database.is_some() && place.database.is_none() {
+            lines.push(format!("SET CATALOG {}", quote_ident(place.catalog_name())));
+        }
         lines.extend(place.database.map(|name| format!("USE {}", quote_ident(name))));
 
         let globals = self.sessions.globals();
