@@ -145,7 +145,18 @@ export function granted(grant) {
   const what = joined(all.slice(1, to)).trim();
   const whom = joined(all.slice(to + 1)).trim();
   const grantee = whom.replace(/ WITH GRANT OPTION$/, "");
-  return { what, passes: grantee !== whom, revoke: `REVOKE ${what} FROM ${grantee}` };
+  const role = what.startsWith("'") ? strings(what)[0] : undefined;
+  return { what, role, passes: grantee !== whom, revoke: `REVOKE ${what} FROM ${grantee}` };
+}
+
+/**
+ * Returns a grant for each role in a row of SHOW GRANTS, or else that row's grant.
+ * @param {string} grant
+ */
+export function singleGrants(grant) {
+  const { what, role } = granted(grant);
+  if (role === undefined) return [grant];
+  return strings(what).map((one) => grant.replace(what, () => text(one)));
 }
 
 /**
