@@ -50,7 +50,7 @@ export function properties(values) {
 
 const TOKEN = new RegExp(
   [
-    /(?<comment>(?:--|#)[^\n]*|\/\*.*?(?:\*\/|$))/,
+    /(?<comment>(?:--(?=[\p{White_Space}\p{Cc}]|$)|#)[^\n]*|\/\*.*?(?:\*\/|$))/u,
     /(?<string>'(?:[^'\\]+|\\.|'')*'?|"(?:[^"\\]+|\\.|"")*"?)/,
     /(?<name>`(?:[^`]+|``)*`?)/,
     /(?<number>\d+(?:\.\d+)?\b)/,
@@ -190,39 +190,6 @@ function wordsOf(statement) {
   });
   const words = run.filter((token) => token.kind === "word");
   return words.map((token) => token.text.toUpperCase()).join(" ");
-}
-
-/**
- * Returns whether a statement does nothing but change its session.
- * @param {string} statement
- */
-export function isSetting(statement) {
-  const line = wordsOf(statement);
-  return /^(USE|EXECUTE AS|SET(?! PASSWORD\b| DEFAULT ROLE\b|.*\b(GLOBAL|PERSIST)\b))\b/.test(line);
-}
-
-/** The statements that begin a transaction or take locks, each with those that end this. */
-const TRANSACTION_BOUNDS = [
-  {
-    first: /^(BEGIN|START TRANSACTION)\b/,
-    last: /^(COMMIT|ROLLBACK)\b(?!.*\b(TO|MODULE|AND CHAIN)\b)/,
-  },
-  { first: /^LOCK\b/, last: /^UNLOCK\b/ },
-];
-
-/**
- * Returns the statements that each new session repeats, after one more has succeeded. An open
- * transaction is among them, so that the server refuses what it could not roll back.
- * @param {string[]} settings
- * @param {string} statement
- */
-export function settingsAfter(settings, statement) {
-  const line = wordsOf(statement);
-  const bounds = TRANSACTION_BOUNDS.find(({ first, last }) => first.test(line) || last.test(line));
-  if (!bounds) return isSetting(statement) ? [...settings, statement] : settings;
-
-  const others = settings.filter((setting) => !bounds.first.test(wordsOf(setting)));
-  return bounds.first.test(line) ? [...others, statement] : others;
 }
 
 /**
