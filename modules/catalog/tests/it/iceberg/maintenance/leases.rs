@@ -175,3 +175,12 @@ fn the_counts_tell_when_the_next_task_can_be_claimed() {
     assert_eq!(client.work(), ["clean"]);
     assert_eq!(client.shown("maintenance_counts", &[2, 9]), ["0 NULL"]);
 }
+
+#[test]
+fn each_user_sees_a_pause_also_without_a_maintained_table() {
+    let mut client = Client::new();
+    for (statement, is_paused) in [("PAUSE MAINTENANCE", "1"), ("RESUME MAINTENANCE", "0")] {
+        client.run_for_jack(&[statement]);
+        assert_eq!(client.shown("maintenance_status", &[0]), [is_paused]);
+    }
+}
