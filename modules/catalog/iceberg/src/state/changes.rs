@@ -110,11 +110,18 @@ fn write_summary(out: &mut Output, summary: &Summary, details: &Details) {
     }
     if let Some(snapshot) = summary.added.last() {
         out.field("snapshot-id").number(snapshot.id);
-        out.field("operation").string(&snapshot.operation);
-        // An overwrite of PyIceberg is one commit with a snapshot that deletes and one that
-        // appends.
+        // Operation and counts are those of the whole commit: an overwrite of PyIceberg has a
+        // snapshot that deletes and one that appends. The rows that a compaction beside them has
+        // rewritten are neither added nor deleted. One append out of a batch has no operation.
+        let operation = match summary.operation.as_str() {
+            "" | "create" => snapshot.operation.as_str(),
+            of_commit => of_commit,
+        };
+        out.field("operation").string(operation);
+        let is_counted =
+            |one: &&SnapshotSummary| one.operation != "replace" || operation == "replace";
         let sum = |number: &dyn Fn(&SnapshotSummary) -> Option<u64>| {
-            summary.added.iter().filter_map(number).reduce(u64::saturating_add)
+            summary.added.iter().filter(is_counted).filter_map(number).reduce(u64::saturating_add)
         };
         count(out, "added-rows", sum(&|one| one.added_records));
         count(out, "deleted-rows", sum(&|one| deleted(one.id).deleted_rows(one)));
