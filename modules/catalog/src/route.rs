@@ -23,6 +23,7 @@ use crate::shared::model::Stamp;
 use crate::starrocks;
 
 mod batch;
+mod changes;
 mod check;
 mod choice;
 mod command;
