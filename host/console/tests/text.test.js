@@ -221,6 +221,12 @@ test("only the snapshot of a compaction reads as one, and no appended row is hid
   assert.deepEqual(read({ ...rows, "deleted-rows": 4 }), ["compaction", "+9 rows · −4 rows"]);
 });
 
+test("a stored append that has deleted rows reads as an overwrite", () => {
+  const action = (/** @type {number} */ deleted) =>
+    actionOf({ Action: "append", Details: JSON.stringify({ "deleted-rows": deleted }) });
+  assert.deepEqual([action(0), action(7)], ["append", "overwrite"]);
+});
+
 test("a restore names only the tags that its catalog version had at its time", () => {
   const Details = JSON.stringify({ moment: "1:9" });
   const change = { Action: "restore table", Object: "lake.a.b", Time: "2030-01-02", Details };
