@@ -9,6 +9,22 @@ export const INTERNAL = "default_catalog";
 /** The condition that leaves out the system tables. */
 export const OF_USERS = "TABLE_SCHEMA <> 'information_schema'";
 
+/**
+ * Makes SQL compare or group a name with its case, which system tables otherwise ignore.
+ * @param {string} operand a column or a literal
+ */
+export const withCase = (operand) => `${operand} COLLATE utf8mb4_bin`;
+
+/**
+ * Returns the condition that some columns have exactly these names. The collation stands at the
+ * values, so that the catalog still looks the names up in its indexes.
+ * @param {Record<string, string>} names by their columns
+ */
+export function named(names) {
+  const pairs = Object.entries(names);
+  return pairs.map(([column, one]) => `${name(column)} = ${withCase(text(one))}`).join(" AND ");
+}
+
 /** @param {...string} names */
 export const lakeLink = (...names) => link(["lake", ...names]);
 
@@ -56,6 +72,17 @@ export async function tablesOf(catalog, signal, type) {
   const where = type ? `${OF_USERS} AND TABLE_TYPE = ${text(type)}` : OF_USERS;
   const found = await read(`SELECT TABLE_SCHEMA, TABLE_NAME FROM ${from} WHERE ${where}`, signal);
   return found.rows.map((row) => [catalog, ...row.map((part) => part ?? "")]);
+}
+
+/**
+ * Returns the row of a table or view in `information_schema.tables`, if the user sees one.
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ */
+export async function tableRow([catalog, TABLE_SCHEMA, TABLE_NAME], signal) {
+  const from = name(catalog, "information_schema", "tables");
+  const where = named({ TABLE_SCHEMA, TABLE_NAME });
+  return (await rows(`SELECT * FROM ${from} WHERE ${where}`, signal)).at(0);
 }
 
 /**
