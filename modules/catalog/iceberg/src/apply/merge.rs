@@ -228,7 +228,7 @@ impl Change<'_> {
         // A large merge uses the record, the lock and the commands of a large restore.
         let reach = Reach::Below(levels);
         let user = self.context.caller.id;
-        let restore = Restore { warehouse, reach, at, user, repeats: 0 };
+        let restore = Restore { warehouse, reach, at, user, repeats: 0, reviewed: None };
         self.begin_large(
             number,
             Some(restore),
