@@ -13,7 +13,7 @@
 //! | `GET /api/v1/console/description` | the tables, calls and statements of one of them |
 //! | `/api/v1/console/modules/NAME/..` | a service's calls and live queries, as at `rest_port` |
 //! | `POST /api/v1/console/module` | the installation of the body as a module |
-//! | `GET /api/v1/console/metrics` | the same as `/metrics` |
+//! | `GET /api/v1/console/metrics` | `/metrics`, without the names that the user may not see |
 //! | `/api/v1/providers/..` | the steps of a login at an identity provider |
 //!
 //! [`lake`] has the routes that only the pages for the catalog need.
@@ -51,7 +51,7 @@ pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn Fro
         .route("/api/v1/console/modules/{module}/{call}", post(service_call::call))
         .route("/api/v1/console/modules/{module}/openapi.json", get(service_call::call))
         .route("/api/v1/console/module", post(calls::install))
-        .route("/api/v1/console/metrics", get(metrics::metrics))
+        .route("/api/v1/console/metrics", get(metrics::of_user))
         .merge(lake::routes())
         .layer(middleware::from_fn_with_state(Arc::clone(services), calls::identify));
     Router::new()

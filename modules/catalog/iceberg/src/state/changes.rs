@@ -61,6 +61,8 @@ pub struct Event<'a> {
     /// For a restore, two catalog versions: the one to which it goes back, and the one just before
     /// the restore.
     pub restored: Option<[&'a str; 2]>,
+    /// For a merge or restore, the statement that takes it back.
+    pub undo: Option<&'a str>,
     /// The name of a commit rule, and a text: the rule's warning or, if the event is about the rule
     /// itself, its `USING` clause.
     pub rule: Option<[&'a str; 2]>,
@@ -78,6 +80,9 @@ impl Event<'_> {
         if let Some([moment, before]) = self.restored {
             out.field("moment").string(moment);
             out.field("before").string(before);
+        }
+        if let Some(statement) = self.undo {
+            out.field("undo").string(statement);
         }
         if let Some([rule, text]) = self.rule {
             out.field("rule").string(rule);
