@@ -95,12 +95,18 @@ impl Change<'_> {
         if !is_named(RETENTION) && !is_named(LONGEST_WRITE) {
             return Ok(());
         }
+        let value = |name| warehouse.properties.get(name).map(|text| duration::parse(name, text));
         let mut journal = self.journal(warehouse.id);
-        let retention_us = match warehouse.properties.get(RETENTION) {
-            _ if !is_named(RETENTION) => Ok(journal.retention_us),
-            Some(text) if !text.is_empty() => duration::parse(RETENTION, text),
-            _ => Ok(0),
+        let retention_us = match is_named(RETENTION) {
+            true => value(RETENTION).unwrap_or(Ok(0)),
+            false => Ok(journal.retention_us),
         };
+        // A value that is no duration is accepted while the catalog has no retention, because the
+        // user may mean something else by this property. Otherwise the value is refused, because
+        // the old retention would go on to remove moments.
+        if retention_us.is_err() && journal.retention_us == 0 {
+            return Ok(());
+        }
         let retention_us = retention_us.map_err(|why| Refusal::new(Reason::Invalid, why))?;
 
         let longest_us = Settings::of_catalog(warehouse).longest_write_us();

@@ -137,6 +137,7 @@ fn a_property_that_is_not_understood_is_kept_and_spares_what_it_could_mean() {
         (database, "history.expire.min-snapshots-to-keep", "all", "above 0", kept),
         (database, "maintenance.clean-interval", "1h", "ALTER CATALOG", idle),
         (catalog, "maintainance", "off", "mean maintenance?", off),
+        (catalog, "history.retention", "7y", "such as 12h", off),
         (catalog, "history.retension", "90d", "mean history.retention?", off),
         (catalog, "history.expire.max-snapshots-age-ms", "9999999999", "mean history", kept),
         (catalog, "maintenance.file-age", "90d", "no such setting", off),
@@ -188,20 +189,6 @@ fn a_doubt_outlasts_the_right_setting_and_reaches_new_tables_as_a_default() {
     assert_eq!(client.shown("table_health", &[8]), ["OFF", "OFF"]);
     client.done("POST", ORDERS, &set(json!({ "maintainance": "" })));
     assert_eq!(client.shown("table_health", &[8]), ["ON", "OFF"]);
-}
-
-#[test]
-fn a_retention_that_is_no_duration_leaves_no_catalog_without_history() {
-    let mut client = Client::with_table();
-    let retention = "'history.retention' = '7 days'";
-    let place = "'type' = 'iceberg', 'warehouse' = 's3://other/lake'";
-    for statement in [
-        format!("CREATE EXTERNAL CATALOG other PROPERTIES ({place}, {retention})"),
-        format!("ALTER CATALOG lake SET ({retention})"),
-    ] {
-        let message = client.sql_refused(&statement);
-        assert!(message.contains("is no duration"), "{statement}: {message}");
-    }
 }
 
 #[test]
