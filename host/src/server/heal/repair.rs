@@ -61,6 +61,8 @@ const STATE_CURE: &str = "Start a healthy frontend, and then this one. Or run `q
 const LOG_CURE: &str = "Start a majority of the other followers, and then this frontend. If the \
                         cluster has no such majority, run `quorate recover` on another frontend, \
                         or else restore a backup (docs/operate/repair.md)";
+const NEW_EPOCH_CURE: &str = "After a recovery or restore, empty this data directory, and add the \
+                              frontend again";
 
 /// The folder to which the damaged data was moved, or the reason why a peer has not helped.
 type PeerHelp = Result<PathBuf, Status>;
@@ -168,7 +170,11 @@ impl Repair<'_> {
                 if refusal.code() == Code::Aborted {
                     vain_rounds = 0;
                 }
-                refusals += &format!(" ({peer}: {})", refusal.message());
+                // A frontend that heals too serves no calls for healing.
+                let is_healing = refusal.code() == Code::Unimplemented;
+                let reason =
+                    if is_healing { "it offers no healing now" } else { refusal.message() };
+                refusals += &format!(" ({peer}: {reason})");
             }
 
             if std::mem::take(&mut may_use_own)
@@ -176,7 +182,7 @@ impl Repair<'_> {
             {
                 return Ok(place);
             }
-            let obstacle = format!("no other frontend helps{refusals}. {cure}");
+            let obstacle = format!("no other frontend helps{refusals}. {cure}. {NEW_EPOCH_CURE}");
             if self.peers.addresses.is_empty() || vain_rounds >= VAIN_ROUNDS_MAX {
                 return Err(self.give_up(obstacle));
             }
