@@ -130,6 +130,18 @@ fn a_damaged_identity_or_format_is_refused_by_name() {
 }
 
 #[test]
+fn a_log_without_the_name_of_its_manifest_keeps_its_files_through_each_start() {
+    let mut prepared = Prepared::new();
+    let current = prepared.frontend.meta_dir().join("log/db/CURRENT");
+    let content = fs::read(&current).expect("the log has the file");
+    let lose = |_: &Path| fs::remove_file(&current).expect("a test may remove files");
+    prepared.refused(lose, &["log/db/CURRENT", "it is missing"]);
+
+    fs::write(current, content).expect("a test may write files");
+    prepared.whole();
+}
+
+#[test]
 fn a_log_that_lost_what_was_durable_is_refused() {
     let mut prepared = Prepared::new();
     let meta = prepared.frontend.meta_dir();

@@ -82,6 +82,21 @@ pub fn check_table(table: &Path, scratch: &Path) -> Result<(), DiskError> {
     rows.status().map_err(failed)
 }
 
+/// Fails if `folder` has rows of a database, but not the file that names its manifest. RocksDB
+/// would create an empty database there, and delete the rows.
+pub(super) fn check_current(folder: &Path) -> Result<(), DiskError> {
+    let current = folder.join(CURRENT);
+    if current.exists() {
+        return Ok(());
+    }
+    let entries = fs::read_dir(folder).map_err(|error| DiskError::from_io(folder, &error))?;
+    let has_rows = |path: &Path| path.extension().is_some_and(|it| it == "sst" || it == "log");
+    if entries.flatten().any(|entry| has_rows(&entry.path())) {
+        return Err(DiskError::new(StorageErrorKind::Damage, current, "it is missing"));
+    }
+    Ok(())
+}
+
 /// Reads the list of the table files of the database in `folder`, which may be open.
 ///
 /// # Errors

@@ -28,6 +28,7 @@ use rocksdb::{
 use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
 use super::error::LogError;
 use crate::faults;
+use crate::storage::file_check::check_current;
 use crate::storage::file_check::database_files;
 use crate::storage::lack_of_room::RoomMaker;
 use crate::storage::rocks_options::shared_options;
@@ -92,6 +93,7 @@ impl RocksLogDevice {
         let path = directory.join("db");
         let fence_path = fence.to_owned();
         fs::create_dir_all(&path).map_err(|e| DiskError::from_io(&path, &e))?;
+        check_current(&path)?;
         let fence = open_fence(fence).map_err(|e| DiskError::from_io(fence, &e))?;
         let opened = Env::new().and_then(|mut environment| {
             environment.set_high_priority_background_threads(FLUSH_THREADS);

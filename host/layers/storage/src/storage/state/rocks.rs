@@ -26,6 +26,7 @@ use super::unflushed::CatchUp;
 use super::{StateError, StateStore, is_void, portion};
 use crate::faults::crash_point;
 use crate::logging::cost;
+use crate::storage::file_check::check_current;
 use crate::storage::folder::Folder;
 use crate::storage::record::{Damage, payload_of, seal_to};
 use crate::storage::rocks_options::shared_options;
@@ -118,6 +119,7 @@ impl RocksState {
     pub fn open(path: &Path, options: RocksStateOptions) -> Result<Self, StateError> {
         std::fs::create_dir_all(path).map_err(|e| DiskError::from_io(path, &e))?;
         table_file::remove_leftover(path);
+        check_current(path)?;
         let opened = with_unbound(rocks_options(options)).and_then(|o| DB::open(&o, path));
         let db = opened.map_err(|e| DiskError::from_rocks(path, &e))?;
         Ok(Self::new(db, path))
