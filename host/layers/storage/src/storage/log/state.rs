@@ -120,13 +120,10 @@ impl State {
             }
             _ => purged,
         };
-        let first = match kept.first {
-            Some(first) if purged.is_some() && first > after_purged => {
-                return Err(damaged(after_purged, crate::storage::record::Damage::Missing));
-            }
-            Some(first) => first.max(after_purged),
-            None => after_purged,
-        };
+        let first = after_purged;
+        if kept.first.is_some_and(|found| found > first) {
+            return Err(damaged(first, crate::storage::record::Damage::Missing));
+        }
         let next = last.map_or(first, |id| id.index + 1);
         Ok(Self {
             location,

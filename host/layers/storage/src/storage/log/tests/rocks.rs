@@ -82,6 +82,14 @@ async fn a_changed_or_missing_record_on_disk_is_named() {
 }
 
 #[tokio::test]
+async fn a_log_that_was_never_purged_and_lacks_its_first_entry_is_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    written(dir.path()).await.delete(entry_key(0)).unwrap();
+    let error = open(dir.path()).err().unwrap();
+    assert!(matches!(error, LogError::Damaged { index: 0, damage: Damage::Missing, .. }));
+}
+
+#[tokio::test]
 async fn a_log_that_lost_its_tail_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     written(dir.path()).await.delete(entry_key(8)).unwrap();
