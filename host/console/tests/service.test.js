@@ -136,7 +136,7 @@ test("rows come in pages, and a filter on the key leads to any of them", async (
 
 test("a query's result and a table's rows stay current, and a hidden tab has no stream", async () => {
   const streams = new Set();
-  tab.page.on("request", (sent) => sent.url().includes("/watch?") && streams.add(sent));
+  tab.page.on("request", (sent) => sent.url().includes("/watch.json") && streams.add(sent));
   tab.page.on("requestfailed", (sent) => streams.delete(sent));
   const reserve = (/** @type {number} */ seat) =>
     callAt(1, "reserve", { show: "fidelio", seat, guest: `guest ${seat}` });
@@ -203,7 +203,7 @@ test("structs, options and wide integers arrive whole, and hostile text stays te
   await openCall("notify");
   await tab.sees(HOSTILE_DOC);
   const bodyOf = async (/** @type {Record<string, string>} */ values) => {
-    const sent = tab.page.waitForRequest("**/call?*");
+    const sent = tab.page.waitForRequest("**/seats/notify");
     await tab.call(values, /^null$/);
     return (await sent).postData();
   };
@@ -212,7 +212,7 @@ test("structs, options and wide integers arrive whole, and hostile text stays te
   assert.equal(await tab.page.locator("main img").count(), 0);
 });
 
-test("a full disk is told at once, and a command that frees space still runs", async () => {
+test("a full disk is told by its name, and a command that frees space still runs", async () => {
   const setLimit = (/** @type {number} */ bytes) =>
     cluster.sql(`ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '${bytes}')`);
   const allAnswer = (/** @type {number | undefined} */ code) =>
@@ -225,7 +225,7 @@ test("a full disk is told at once, and a command that frees space still runs", a
 
   await openCall("reserve");
   await tab.call({ show: "aida", seat: "99", guest: "ann" }, "nearly full");
-  assert.doesNotMatch(await tab.card("Answer").innerText(), /attempts/);
+  await tab.sees(/^DISK_FULL$/, tab.card("Answer"));
   await openCall("clear");
   await tab.call({ show: "carmen" }, "Status 200");
 
@@ -244,8 +244,8 @@ test("a user sees and calls a module only with USE MODULE, and the audit log has
   const routes = `${cluster.urls[1]}api/v1/console`;
   const described = await fetch(`${routes}/description?module=seats`, { headers });
   assert.equal((await described.json()).code, 5203);
-  const called = await fetch(`${routes}/call?module=seats&call=taken`, { method: "POST", headers });
-  assert.equal((await called.json()).status, 403);
+  const called = await fetch(`${routes}/modules/seats/taken`, { method: "POST", headers });
+  assert.equal(called.status, 403);
 
   await tab.go("access", "users", "clerk");
   await tab.press("Grant a privilege");
@@ -264,24 +264,6 @@ test("a user sees and calls a module only with USE MODULE, and the audit log has
     assert.match(log, /User=clerk.*POST \/modules\/seats\/taken/);
     assert.match(log, /User=clerk.*DescribeModule/);
   });
-});
-
-test("a key that may be forgotten is replaced only if no attempt can have run", async () => {
-  const lost = { code: 1105, message: "the outcome is unknown" };
-  const expired = { ...lost, horizon: 1000 };
-  const failures = [expired, lost, expired];
-  const keys = /** @type {string[]} */ ([]);
-  const fail = async (/** @type {import("playwright-core").Route} */ route) => {
-    keys.push(route.request().headers()["idempotency-key"]);
-    await route.fulfill({ json: { status: 500, body: JSON.stringify(failures.shift()) } });
-  };
-
-  await openCall("reserve");
-  await tab.page.route("**/call?*", fail, { times: failures.length });
-  await tab.call({ show: "otello", seat: "1", guest: "ida" }, "may have taken effect");
-  await tab.sees(/3 attempts/, tab.card("Answer"));
-  assert.match(keys.join(), /^quorate-\d{10}-\w+,(quorate-4600-\w+),\1$/);
-  await tab.go("module", "seats");
 });
 
 test("the form follows a swap, and keeps what was typed", async () => {
@@ -319,9 +301,8 @@ test("a command runs once although its frontend, the leader, dies before it answ
     cluster.kill(leader);
     await route.abort();
   };
-  await tab.page.route("**/call?*", loseAnswer, { times: 1 });
+  await tab.page.route("**/seats/reserve", loseAnswer, { times: 1 });
   await tab.call({ show: "norma", seat: "3", guest: "zoe" }, '"guest": "zoe"');
-  await tab.sees(/\d attempts/, tab.card("Answer"));
   await tab.sees(`Calls that 2 frontends got since their starts. Not counted: ${address}.`);
   await tab.call({}, "seat 3 is taken");
   await openTable("seats");

@@ -80,7 +80,7 @@ export const reason = (error) => (error instanceof Error ? error.message : Strin
  * @param {string} address
  * @param {string} path
  */
-function url(address, path) {
+export function url(address, path) {
   const base = address === location.host ? "" : `${location.protocol}//${address}/`;
   return `${base}api/v1/${path}`;
 }
@@ -149,8 +149,7 @@ async function replace(lost) {
 
 /**
  * @typedef {object} Call
- * @property {object | Blob | string} [body] makes the call a POST. A string is JSON already
- * @property {string} [idempotencyKey]
+ * @property {object | Blob} [body] makes the call a POST
  * @property {string} [authorization] replaces the token of the session
  * @property {boolean} [repeatable] false if the call may change something
  * @property {AbortSignal} [signal]
@@ -170,9 +169,7 @@ export async function callForBytes(path, options = {}) {
   if (authorization) headers.set("Authorization", authorization);
   const isFile = body instanceof Blob;
   if (body) headers.set("Content-Type", isFile ? "application/wasm" : "application/json");
-  if (options.idempotencyKey) headers.set("Idempotency-Key", options.idempotencyKey);
-  const isEncoded = isFile || typeof body === "string";
-  const sent = body ? { method: "POST", body: isEncoded ? body : JSON.stringify(body) } : {};
+  const sent = body ? { method: "POST", body: isFile ? body : JSON.stringify(body) } : {};
   let status = 0;
   let bytes = new Uint8Array();
   try {
@@ -226,31 +223,6 @@ export async function call(path, options) {
   if (!answer.error) return answer;
   // The errors of Iceberg's protocol are objects.
   throw new Refusal(answer.error.message ?? answer.error, answer.error.code ?? answer.code);
-}
-
-/**
- * Returns the body of a stream of events from the frontend in use. The page's other calls notice a
- * lost frontend and an ended session.
- * @param {string} path
- * @param {string} body in JSON
- * @param {AbortSignal} signal
- */
-export async function openStream(path, body, signal) {
-  const headers = new Headers({ "Content-Type": "application/json" });
-  if (session.value?.token) headers.set("Authorization", `Bearer ${session.value.token}`);
-  const target = url(frontend.value.address, path);
-  const answer = await fetch(target, {
-    method: "POST",
-    headers,
-    body,
-    credentials: "omit",
-    signal,
-  });
-  const isStream = answer.headers.get("Content-Type")?.startsWith("text/event-stream");
-  if (isStream && answer.body) return answer.body;
-  if (UNANSWERED.includes(answer.status)) throw new Error(`HTTP ${answer.status}`);
-  const { error, code } = await answer.json().catch(() => ({}));
-  throw new Refusal(error ?? `HTTP ${answer.status}`, code ?? answer.status);
 }
 
 /**

@@ -2,7 +2,6 @@
 
 import { joinFrontends, parseReading, ratesBetween } from "./call-counts.js";
 import { now } from "./format.js";
-import { LIVE_MS, repeat } from "./load.js";
 import { callForText, frontend, siblingReader, siblings } from "./server.js";
 import { Shared } from "./view.js";
 
@@ -27,8 +26,8 @@ const TIMEOUT_MS = 4000;
 const NO_TRAFFIC = { counted: [], missing: [], totals: [], points: [] };
 export const traffic = new Shared(NO_TRAFFIC);
 
-/** Begins to read the counters. Returns a function that ends it. */
-export function watchTraffic() {
+/** Forgets all traffic, and returns a function that reads the counters once. */
+export function trafficReader() {
   const readSibling = siblingReader();
   /** @type {Map<number, Reading & {at: number}>} the last reading of each frontend, by its start */
   const latest = new Map();
@@ -41,11 +40,13 @@ export function watchTraffic() {
     return { ...parseReading(text), address, at: performance.now() };
   };
 
-  const sample = async (/** @type {AbortSignal} */ signal) => {
+  traffic.set(NO_TRAFFIC);
+  return async (/** @type {AbortSignal} */ signal) => {
     const addresses = [...new Set([frontend.value.address, ...siblings()])];
     const answers = await Promise.allSettled(addresses.slice(0, FRONTENDS_MAX).map(read));
     const readings = answers.flatMap((answer) => ("value" in answer ? [answer.value] : []));
-    if (signal.aborted || readings.length === 0) return;
+    signal.throwIfAborted();
+    if (readings.length === 0) throw new Error("No frontend has sent its counters.");
 
     // A frontend that has just started, or that a balancer has just chosen, has no rate yet.
     const rates = readings.flatMap((reading) => {
@@ -64,8 +65,6 @@ export function watchTraffic() {
       totals: joinFrontends(readings.map((reading) => reading.counts)),
       points: [...traffic.value.points, ...point].slice(-POINTS_MAX),
     });
+    return traffic.value;
   };
-
-  traffic.set(NO_TRAFFIC);
-  return repeat(sample, LIVE_MS);
 }

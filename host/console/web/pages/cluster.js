@@ -214,6 +214,7 @@ export function Cluster({ offer: { hasCatalog } }) {
   const metrics = useShared(samples).at(-1)?.values ?? new Map();
   const all = state.data ? objects(state.data) : [];
   const status = (/** @type {import("../core/server.js").Result} */ { warnings }) => {
+    if (state.old) return notice("warn", "The present state of the frontends is unknown.");
     const seen = { frontends: all, warnings, backups: backups.data ?? [], metrics, hasCatalog };
     const found = problems(seen);
     const leader = all.find((row) => row.Role === "LEADER");
