@@ -2,7 +2,15 @@
 
 import { now } from "./format.js";
 import { frontend, isDenied, rows } from "./server.js";
-import { createContext, Shared, useContext, useEffect, useShared, useState } from "./view.js";
+import {
+  createContext,
+  Shared,
+  useContext,
+  useEffect,
+  useMemo,
+  useShared,
+  useState,
+} from "./view.js";
 
 /** The pause between two loads of a live view, and of any other one, in milliseconds. */
 export const [LIVE_MS, USUAL_MS] = [2000, 10_000];
@@ -54,11 +62,14 @@ function until(loading, signal) {
  * @template T
  * @param {(signal: AbortSignal, last: T | undefined) => Promise<T>} load
  * @param {number} every
+ * @param {{at: number, tookMs: number}} past the time of the data, and the last load's duration
  * @param {(state: Loaded<T>) => void} update gets the members that have changed
  */
-function follow(load, every, update) {
-  let [data, at, tookMs] = [/** @type {T | undefined} */ (undefined), now(), FIRST_MS];
+function follow(load, every, past, update) {
+  let data = /** @type {T | undefined} */ (undefined);
   let [attempt, timer, isOver] = [new AbortController(), 0, false];
+  /** The frontend at which a load is under way, or empty. */
+  let busyAt = "";
   const cancel = () => {
     attempt.abort();
     clearTimeout(timer);
@@ -66,15 +77,16 @@ function follow(load, every, update) {
 
   const run = async () => {
     cancel();
-    attempt = new AbortController();
-    const [cancelled, began, old] = [attempt.signal, performance.now(), { at }];
-    const wantedMs = every === ONCE ? LIMIT_MS_MAX : Math.ceil(LIMIT_FACTOR * tookMs);
+    [attempt, busyAt] = [new AbortController(), frontend.value.address];
+    const [cancelled, began, old] = [attempt.signal, performance.now(), { at: past.at }];
+    const wantedMs = every === ONCE ? LIMIT_MS_MAX : Math.ceil(LIMIT_FACTOR * past.tookMs);
     const limit = AbortSignal.timeout(Math.min(Math.max(wantedMs, LIMIT_MS_MIN), LIMIT_MS_MAX));
     const signal = AbortSignal.any([cancelled, limit]);
-    timer = window.setTimeout(update, Math.max(LATE_FACTOR * tookMs, LATE_MS_MIN), { old });
+    timer = window.setTimeout(update, Math.max(LATE_FACTOR * past.tookMs, LATE_MS_MIN), { old });
     try {
-      [data, at] = [await until(load(signal, data), signal), now()];
-      isOver = every === ONCE;
+      const fresh = await until(load(signal, data), signal);
+      cancelled.throwIfAborted();
+      [data, past.at, isOver] = [fresh, now(), every === ONCE];
       update({ data, error: undefined, old: undefined });
     } catch (error) {
       if (cancelled.aborted) return;
@@ -84,17 +96,19 @@ function follow(load, every, update) {
     }
 
     clearTimeout(timer);
-    tookMs = performance.now() - began;
+    [past.tookMs, busyAt] = [performance.now() - began, ""];
     // A view of all tasks of a large lake must not keep a frontend busy.
-    const restMs = every > LIVE_MS ? Math.min(REST_FACTOR * tookMs, REST_MAX_MS) : 0;
+    const restMs = every > LIVE_MS ? Math.min(REST_FACTOR * past.tookMs, REST_MAX_MS) : 0;
     if (every !== ONCE) timer = window.setTimeout(resume, Math.max(every, restMs));
   };
-  const resume = () => void (isOver || isHidden.value || run());
 
   // A request to a lost frontend may hang, so its successor is asked at once.
+  const resume = () => {
+    if (!isOver && !isHidden.value && busyAt !== frontend.value.address) run();
+  };
   const watchers = [
-    frontend.watch(() => isOver || !frontend.value.answers || run()),
-    isHidden.watch(() => every === ONCE || resume()),
+    isHidden.watch(resume),
+    frontend.watch(() => frontend.value.answers && resume()),
   ];
   run();
   return () => {
@@ -115,6 +129,7 @@ function follow(load, every, update) {
 export function useLoad(key, load, every = USUAL_MS, trigger = undefined) {
   const [last, setLast] = useState(/** @type {Loaded<T> & {key?: string}} */ ({}));
   const [edit, pause] = [useShared(edits), useContext(Pinned) ? ONCE : every];
+  const past = useMemo(() => ({ at: now(), tookMs: FIRST_MS }), [key]);
   useEffect(() => {
     const update = (/** @type {Loaded<T>} */ change) =>
       setLast((before) => {
@@ -126,7 +141,7 @@ export function useLoad(key, load, every = USUAL_MS, trigger = undefined) {
           next.data === kept.data && next.error === kept.error && !next.old === !kept.old;
         return isSame ? kept : next;
       });
-    return follow(load, pause, update);
+    return follow(load, pause, past, update);
   }, [key, edit, pause, trigger]);
 
   const state = last.key === key ? last : {};

@@ -82,7 +82,7 @@ export function useLiveQuery(module, name, values) {
       setState((old) => ({ ...(old.key === key && old), ...change, key }));
     const client = connectTo(module.name, (isLive) => update({ isLive }));
     client.watch(name, values, (result) => update({ outcome: { result } }), {
-      onError: (error, hasEnded) => update({ outcome: { error }, isLive: !hasEnded }),
+      onError: (error, hasEnded) => update(hasEnded ? { isLive: false } : { outcome: { error } }),
     });
     return () => {
       client.close();

@@ -9,8 +9,8 @@ import { Shared } from "./view.js";
 const POINTS_MAX = 300;
 /** The number of frontends that are asked, and whose last readings are kept. */
 const FRONTENDS_MAX = 16;
-/** Time limit for the metrics of one frontend, in milliseconds. */
-const TIMEOUT_MS = 4000;
+/** Time limit for the metrics of another frontend, in milliseconds. */
+const SIBLING_MS = 4000;
 
 /** @import { CallCounts, Reading } from "./call-counts.js" */
 
@@ -32,18 +32,18 @@ export function trafficReader() {
   /** @type {Map<number, Reading & {at: number}>} the last reading of each frontend, by its start */
   const latest = new Map();
 
-  const read = async (/** @type {string} */ address) => {
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const read = async (/** @type {string} */ address, /** @type {AbortSignal} */ signal) => {
     const text = await (address === frontend.value.address
       ? callForText("console/metrics", { signal, repeatable: false })
-      : readSibling(address, "console/metrics", signal));
+      : readSibling(address, "console/metrics", AbortSignal.timeout(SIBLING_MS)));
     return { ...parseReading(text), address, at: performance.now() };
   };
 
   traffic.set(NO_TRAFFIC);
   return async (/** @type {AbortSignal} */ signal) => {
     const addresses = [...new Set([frontend.value.address, ...siblings()])];
-    const answers = await Promise.allSettled(addresses.slice(0, FRONTENDS_MAX).map(read));
+    const asked = addresses.slice(0, FRONTENDS_MAX).map((address) => read(address, signal));
+    const answers = await Promise.allSettled(asked);
     const readings = answers.flatMap((answer) => ("value" in answer ? [answer.value] : []));
     signal.throwIfAborted();
     if (readings.length === 0) throw new Error("No frontend has sent its counters.");
