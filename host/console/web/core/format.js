@@ -1,10 +1,10 @@
-// Writes numbers, times and results for people.
+// Writes numbers, times and results for people. The pages ask for all times in UTC, and say so.
 
-/** The cluster's local time, read as UTC, less the time of the browser, in milliseconds. */
+/** The cluster's time less the time of the browser, in milliseconds. */
 let clockOffset = 0;
 
 /**
- * Returns the milliseconds of a time of the cluster, such that UTC shows the same digits.
+ * Returns the milliseconds of a time of the cluster.
  * @param {string} time
  */
 export function millis(time) {
@@ -21,12 +21,26 @@ export function now() {
   return Date.now() + clockOffset;
 }
 
-/**
- * Returns a time on the scale of {@link millis} as the cluster writes it.
- * @param {number} time
- */
+/** @param {string} time as the cluster writes it, or empty */
+export const zoned = (time) => time && `${time} UTC`;
+
+/** @param {number} time on the scale of {@link millis} */
 export function timeText(time) {
-  return new Date(time).toISOString().slice(0, 19).replace("T", " ");
+  return zoned(new Date(time).toISOString().slice(0, 19).replace("T", " "));
+}
+
+/**
+ * Returns a typed tag, catalog version or time as statements take it. Refuses a time without a zone.
+ * @param {string} typed
+ */
+export function pointInTime(typed) {
+  const time = typed.match(
+    /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:[\d.]+)?)? *(UTC|Z|[+-]\d\d:\d\d)?$/i,
+  );
+  if (!time) return typed;
+  const [, day, minute = "00:00", second = ":00", zone] = time;
+  if (!zone) throw new Error(`The time needs its zone, as in ${typed} UTC or ${typed} +01:00.`);
+  return `${day}T${minute}${second}${zone.replace(/UTC|Z/i, "Z")}`;
 }
 
 /** @param {number} seconds */
