@@ -1,4 +1,4 @@
-// Tests that merges, restores and rules do what their dialogs have shown, while others change the lake.
+// Tests that merges, restores and rules do what they have shown, while others change the lake.
 
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
@@ -115,14 +115,13 @@ test("a refused merge takes no new version by itself, and its page has the undo"
   assert.equal(await rowsOf("items"), "8");
 
   await tab.press("Merge…", tab.row("tidy"));
-  await acceptLoss(tab, "shop.items loses 6 of 8 rows", "Merge");
+  await acceptLoss(tab, "shop.items loses about 6 of 8 rows", "Merge");
   await picture(tab, "merge-loss");
   await tab.answer({}, "Merge", "1 object changed");
-  const undo = await tab.dialog.locator("pre").innerText();
   assert.equal(await rowsOf("items"), "2");
   await tab.go("changes");
   await tab.row("lake@tidy").filter({ hasText: "merge branch" }).getByRole("link").click();
-  await tab.sees(/RESTORE .* ONLY CHANGES UNTIL/);
+  const undo = await tab.card("The change").locator("pre").innerText();
   await picture(tab, "merge-page");
   await cluster.sql(undo);
   assert.equal(await rowsOf("items"), "8");
@@ -333,7 +332,7 @@ test("the second half of a double click presses nothing that has come under the 
   };
   await click(0, 1);
   await tab.sees("twice", tab.card("Databases"));
-  // Whatever lies there now, it becomes a button that counts its clicks.
+  // The page counts each click that reaches it, whatever lies under the pointer now.
   await tab.page.evaluate(() => {
     document.body.onclick = () =>
       (document.body.dataset.clicks = `${document.body.dataset.clicks ?? ""}x`);

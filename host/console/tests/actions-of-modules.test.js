@@ -45,16 +45,20 @@ const lineOf = (id) =>
 async function installCopy(version, field) {
   const file = join(cluster.folder, `${version}.wasm`);
   const component = readFileSync(moduleFile("seats@1.0.0"), "latin1");
-  writeFileSync(file, component.replace("1.0.0", version).replace("is_open", field), "latin1");
+  writeFileSync(
+    file,
+    component.replace("1.0.0", version).replace("is_opennote", `is_open${field}`),
+    "latin1",
+  );
   await cluster.sql(`INSTALL MODULE FROM '${file}'`);
 }
 
 async function prepare() {
   await cluster.start(3, undefined, ["--module", moduleFile("kv@1.0.0")]);
   await cluster.activate("seats@1.0.0", "BESIDE");
-  await installCopy("1.0.1", "is_open");
-  await installCopy("1.0.2", "is_open");
-  await installCopy("1.0.3", "is_sold");
+  await installCopy("1.0.1", "note");
+  await installCopy("1.0.2", "note");
+  await installCopy("1.0.3", "memo");
 }
 
 visit(cluster, prepare, (opened, launched) => {
@@ -75,15 +79,20 @@ test("a module without an earlier version offers no rollback, and says so", asyn
 
 test("a loss of stored values stands first, and only its confirmation adds the token", async () => {
   await tab.go("modules");
-  for (const [id, opener, verb, version] of [
-    ["seats@1.0.3", "Activate…", "Activate", "1.0.3"],
-    ["seats@1.0.3", "Roll back…", "Roll back", "1.0.0"],
+  for (const [field, verb, version] of [
+    ["note", "Activate", "1.0.3"],
+    ["memo", "Roll back", "1.0.0"],
   ]) {
-    await tab.press(opener, lineOf(id));
+    const show = { genre: "Opera", cents: {}, is_open: true, parts: [], [field]: "sold out" };
+    const url = `${cluster.restUrls()[0]}/modules/seats/announce`;
+    const body = JSON.stringify({ name: "aida", show });
+    const headers = { "Content-Type": "application/json" };
+    await eventually(async () => assert((await fetch(url, { method: "POST", headers, body })).ok));
+    await tab.press(`${verb}…`, lineOf("seats@1.0.3"));
     await tab.sees("Migration", tab.card("Plan"));
     assert.doesNotMatch(await tab.dialog.locator("pre").innerText(), /BREAKING/);
     await picture(tab, `loss-of-${version}`);
-    await acceptLoss(tab, /^Stored values .* lost: .*is_(open|sold)/, verb);
+    await acceptLoss(tab, RegExp(`^Stored values will be lost: .*${field}`), verb);
     await tab.sees(/BREAKING '\w+'/, tab.dialog);
     await tab.answer({}, verb, "is active");
     assert.equal(await active("seats"), version);
@@ -165,7 +174,7 @@ test("a user without PLUGIN is told why nothing can be activated", async () => {
 // The frontend stays down, so this test comes last.
 test("with a frontend down, an activation says why it waits, and offers a majority", async () => {
   cluster.kill((await cluster.leader()) === 2 ? 1 : 2);
-  await installCopy("1.0.4", "is_open");
+  await installCopy("1.0.4", "note");
   await tab.go("modules");
   await tab.press("Activate…", lineOf("seats@1.0.4"));
   await isInSight(tab.dialog.getByRole("alert").getByText("Not all voters are ready"));

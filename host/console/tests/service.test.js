@@ -273,6 +273,7 @@ test("the form follows a swap, and keeps what was typed", async () => {
   const other = await Tab.open(browser, cluster.urls[2]);
   await other.go("modules");
   await other.press("Activate…", other.row("seats@2.0.0"));
+  await other.card("Loss").getByRole("checkbox").check();
   await other.sees("FROM 'seats@1.0.0' BREAKING", other.dialog);
   assert.doesNotMatch(await other.dialog.innerText(), /ACTIVATES|From module/);
   await other.answer({}, "Activate", "seats@2.0.0 is active");
