@@ -268,9 +268,10 @@ function Question({ action }) {
   const isTiedByPlan = (plan?.statement ?? plan?.basis) !== undefined;
   const isConflict = error instanceof Refusal && error.code === CONFLICT;
   const isOutdated = isConflict || Boolean(error && isTiedByPlan);
+  const mayReview = isOutdated || Boolean(planned.error || plan?.refusal);
   const obstacle = mistake ?? (error ? reason(error) : plan?.refusal);
 
-  const losses = [action.loss?.(values) || [], plan?.losses ?? []].flat();
+  const losses = [...new Set([action.loss?.(values) || [], plan?.losses ?? []].flat())];
   const offer = JSON.stringify([key, losses, plan?.approved]);
   const isAccepted = accepted === offer;
   const statement = (isAccepted && plan?.approved) || (plan?.statement ?? wanted);
@@ -298,7 +299,7 @@ function Question({ action }) {
   };
   const review = () => {
     spendClick();
-    if (isTiedByPlan) return setReviews(reviews + 1);
+    if (isTiedByPlan || !isConflict) return setReviews(reviews + 1);
     // The statement has the version that the page has shown, so the page must show the new one.
     close();
     edits.set(edits.value + 1);
@@ -328,7 +329,7 @@ function Question({ action }) {
     ${showsPlan && html`<section class="plan" aria-label="Plan">${loaded(planned, (one) => one.view)}</section>`}
     ${statement && sqlCode(script.join(";\n"))}
     <footer>
-      ${obstacle && notice("bad", obstacle, isOutdated && button("Review again", review, "small"))}
+      ${obstacle && notice("bad", obstacle, mayReview && button("Review again", review, "small"))}
       <button type="button" autofocus=${fields.length === 0} onClick=${close}>
         ${state.runs ? "Hide" : "Cancel"}
       </button>

@@ -1,7 +1,7 @@
 // The branches of a catalog, and the bar above a branch on the page Lake.
 
 import { pointInTime } from "../../core/format.js";
-import { LIVE_MS, useLoad } from "../../core/load.js";
+import { LIVE_MS, ONCE, useLoad } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { rows } from "../../core/server.js";
@@ -34,10 +34,14 @@ function branchesOf(catalog, signal) {
  */
 export function useBranchVersion(catalog = "") {
   const { present, moment } = momentOf(catalog);
-  const state = useLoad(catalog, async (signal) => {
-    const all = moment ? await branchesOf(present, signal) : [];
-    return all.find((row) => row.Catalog === present && row.Name === moment)?.Version ?? "";
-  });
+  const state = useLoad(
+    catalog,
+    async (signal) => {
+      const all = moment ? await branchesOf(present, signal) : [];
+      return all.find((row) => row.Catalog === present && row.Name === moment)?.Version ?? "";
+    },
+    ONCE,
+  );
   return moment ? state : { data: "" };
 }
 

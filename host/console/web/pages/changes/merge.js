@@ -1,7 +1,7 @@
 // The differences between a branch and main, and the merge that publishes them.
 
-import { count, counted } from "../../core/format.js";
-import { useLoad } from "../../core/load.js";
+import { count, counted, rowCount } from "../../core/format.js";
+import { ONCE, useLoad } from "../../core/load.js";
 import { objects, read } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
@@ -136,7 +136,9 @@ function lossesOf(planned, paired) {
   const shrunk = paired.flatMap(({ kind, name, sides }) => {
     const [old, fresh] = sides.map((one) => Number(one?.row.TABLE_ROWS || Number.NaN));
     return kind !== "Replaced" && fresh < old
-      ? [`${name} loses ${count(old - fresh)} of ${counted(old, "row")}.`]
+      ? [
+          `${name} loses ${rowCount(old - fresh, sides[1]?.row.ROWS_EXACT)} of ${counted(old, "row")}.`,
+        ]
       : [];
   });
   return [...ended, ...shrunk];
@@ -245,13 +247,19 @@ export function BranchDifferences({ catalog, branch }) {
   const [statement, place] = [`EXPLAIN ${mergeOf(catalog, branch)}`, atMoment(catalog, branch)];
   // The version is read first, so that nothing on the page is older. With the version, the plan
   // also has a conflict wherever main would get something else than the diffs show.
-  const state = useLoad(statement, async (signal) => {
-    const { Version } = await branchNamed(catalog, branch, signal);
-    return { version: Version, plan: await read(statement + ifVersion(Version), signal) };
-  });
+  const state = useLoad(
+    statement,
+    async (signal) => {
+      const { Version } = await branchNamed(catalog, branch, signal);
+      return { version: Version, plan: await read(statement + ifVersion(Version), signal) };
+    },
+    ONCE,
+  );
   const all = columns(catalog, branch);
-  const paired = useLoad(`${statement} ${state.data?.version}`, (signal) =>
-    pairsOfBranch(catalog, branch, signal),
+  const paired = useLoad(
+    `${statement} ${state.data?.version}`,
+    (signal) => pairsOfBranch(catalog, branch, signal),
+    ONCE,
   );
   return loaded(state, ({ version, plan }) => {
     const actions = [

@@ -71,7 +71,7 @@ export const setting = (names, key, value) =>
   `ALTER ${kindOf(names)} ${name(...names)} SET ${properties({ [key]: value })}`;
 
 /**
- * Reads the present value of a property, and returns the part of a plan that replaces only this one.
+ * Reads the present value of a property, and returns a plan that replaces only that value.
  * @param {string[]} names
  * @param {string} key
  * @param {string} value
@@ -106,7 +106,11 @@ export function setProperty(names, key, value, words) {
     plan: async (_, signal, values) => {
       const plan = await replacing(names, values.key, values.value, signal);
       const isKnown = plan.basis === "" || (values.key === key && plan.basis === value);
-      return { ...plan, losses: isKnown ? [] : [`The present value is replaced: ${plan.basis}`] };
+      const losses = isKnown ? [] : [`The present value is replaced: ${plan.basis}`];
+      if (values.key === "history.retention" && plan.basis) {
+        losses.push(`A retention below ${plan.basis} gives up the older points in time for good.`);
+      }
+      return { ...plan, losses };
     },
     done: "The property was set",
   });
