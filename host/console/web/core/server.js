@@ -35,6 +35,10 @@ const UNANSWERED = [502, 504];
  * @property {number} [affected]
  * @property {string | null} position
  *
+ * @typedef {object} Carried a session on the server, of which the page has the only copy
+ * @property {string} state empty for a new session
+ * @property {string[]} in_force
+ *
  * @typedef {Record<string, string>} Row NULL is the empty text
  */
 
@@ -228,19 +232,18 @@ export async function call(path, options) {
 /**
  * Runs a statement. It is not sent twice unless it is `repeatable`.
  * @param {string} statement
- * @param {{settings?: string[]} & Omit<Call, "body">} [options]
+ * @param {{settings?: string[], carried?: Shared<Carried>} & Omit<Call, "body">} [options]
  * @returns {Promise<Result>}
  */
-export async function run(statement, { settings = [], ...options } = {}) {
-  const body = { statement, settings, position: position || undefined };
-  try {
-    const result = await call("console/statement", { body, ...options });
-    notePosition(result.position);
-    return result;
-  } catch (error) {
-    if (error instanceof Refusal && error.code === POSITION_GONE) position = "";
-    throw error;
-  }
+export async function run(statement, { settings = [], carried, ...options } = {}) {
+  const state = carried?.value.state;
+  const body = { statement, settings, session: state, position: position || undefined };
+  const answer = JSON.parse(await callForText("console/statement", { body, ...options }));
+  if (answer.session) carried?.set(answer.session);
+  notePosition(answer.position);
+  if (answer.code === POSITION_GONE) position = "";
+  if (answer.error) throw new Refusal(answer.error, answer.code);
+  return answer;
 }
 
 /**
