@@ -105,28 +105,6 @@ export function bytes(value) {
 }
 
 /**
- * Returns a result by RFC 4180. An apostrophe precedes each text that a spreadsheet would take for
- * a formula, also after a `;`, a tab or a line break, at which some spreadsheets split a line.
- * @param {{name: string, numeric: boolean}[]} columns
- * @param {(string | null)[][]} rows
- */
-export function csv(columns, rows) {
-  const quoted = (/** @type {string} */ value) => {
-    const safe = value.replace(/(^|[;\t\r\n])(?=[ "]*[=+\-@＝＋－＠])|^(?=[\t\r])/g, "$1'");
-    return `"${safe.replaceAll('"', '""')}"`;
-  };
-  const field = (/** @type {string | null} */ value, /** @type {number} */ at) => {
-    if (value === null) return "";
-    return columns[at].numeric && /^-?\d+(\.\d+)?$/.test(value) ? value : quoted(value);
-  };
-  const lines = [
-    columns.map((column) => quoted(column.name)),
-    ...rows.map((row) => row.map(field)),
-  ];
-  return lines.map((line) => `${line.join(",")}\r\n`).join("");
-}
-
-/**
  * Compares two definitions line by line.
  * @param {string} before
  * @param {string} after
