@@ -11,7 +11,7 @@ import { ask } from "../../parts/ask.js";
 import { anchor, button, card, loaded, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { icon } from "../../parts/icons.js";
-import { atMoment, lakeLink } from "../lake/names.js";
+import { atMoment, lakeLink, named } from "../lake/names.js";
 import { sameView } from "../lake/travel.js";
 import { merge } from "./merge.js";
 import { branchNamed, ifVersion } from "./pairs.js";
@@ -24,7 +24,7 @@ import { branchNamed, ifVersion } from "./pairs.js";
  * @param {AbortSignal} signal
  */
 function branchesOf(catalog, signal) {
-  const statement = `SELECT * FROM quorate.branches WHERE \`Catalog\` = ${text(catalog)}`;
+  const statement = `SELECT * FROM quorate.branches WHERE ${named({ Catalog: catalog })}`;
   return rows(statement, signal);
 }
 

@@ -22,7 +22,7 @@ import {
 } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { setProperty } from "../lake/definition.js";
-import { atMoment, databases, icebergCatalogs, kindOf, lakeLink } from "../lake/names.js";
+import { atMoment, databases, icebergCatalogs, kindOf, lakeLink, tableRow } from "../lake/names.js";
 import { Diffs } from "./diff.js";
 import { actionBadge } from "./feed.js";
 import { ifVersion, nameOf, pairs } from "./pairs.js";
@@ -242,11 +242,8 @@ function recover(entry) {
       const dropped = (await rows("SHOW CATALOG RECYCLE BIN", signal)).filter(isSame);
       const last = dropped.sort((a, b) => a.DropTime.localeCompare(b.DropTime)).at(-1);
       if (!last) return { refusal: "It can no longer be recovered." };
-      const from = name(Catalog, "information_schema", "tables");
-      const where = `TABLE_SCHEMA = ${text(Database)} AND TABLE_NAME = ${text(Name)}`;
-      const present = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${where}`, signal);
       const isTable = Type === "Table" || Type === "View";
-      const isTaken = isTable && present.some((row) => row.TABLE_NAME === Name);
+      const isTaken = isTable && (await tableRow([Catalog, Database, Name], signal)) !== undefined;
       const content = Catalog === "default_catalog" ? "definitions" : "snapshots";
       const view = [
         facts([

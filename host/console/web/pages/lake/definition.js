@@ -12,7 +12,7 @@ import { grid } from "../../parts/grid.js";
 import { grantOn } from "../access/actions.js";
 import { bindRule, checkRule } from "../modules/rules.js";
 import { rowCheck } from "../rules/kinds.js";
-import { INTERNAL, kindOf } from "./names.js";
+import { INTERNAL, kindOf, named } from "./names.js";
 
 /**
  * Returns the answer to SHOW CREATE.
@@ -218,7 +218,7 @@ export function Privileges({ names, isView }) {
   const type = isView ? "VIEW" : "TABLE";
   const state = useLoad("privileges", async (signal) => {
     const reaches = ["OBJECT_CATALOG", "OBJECT_DATABASE", "OBJECT_NAME"].map(
-      (column, at) => `(${column} IS NULL OR ${column} = ${text(names[at])})`,
+      (column, at) => `(${column} IS NULL OR ${named({ [column]: names[at] })})`,
     );
     const where = [`OBJECT_TYPE = '${type}'`, ...reaches].join(" AND ");
     const of = (/** @type {string} */ kind) =>
