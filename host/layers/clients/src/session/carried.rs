@@ -177,3 +177,36 @@ impl Session {
         lines
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use quorate_wire::Reply;
+
+    use super::*;
+
+    fn sent(state: &SessionState) -> Option<SessionState> {
+        SessionState::parse(&STANDARD.encode(state.pack()))
+    }
+
+    #[test]
+    fn a_state_with_more_variables_than_a_session_can_have_is_refused() {
+        let named = |count: usize| -> BTreeMap<String, Value> {
+            (0..count).map(|number| (format!("v{number}"), Value::Null)).collect()
+        };
+        let full = SessionState { user_variables: named(1024), ..SessionState::default() };
+        assert_eq!(sent(&full).unwrap().user_variables.len(), 1024);
+        for (variables, user_variables) in [(named(5000), named(0)), (named(0), named(5000))] {
+            let state = SessionState { variables, user_variables, ..SessionState::default() };
+            assert!(sent(&state).is_none());
+        }
+    }
+
+    #[test]
+    fn a_state_brings_no_more_warnings_than_an_answer_gives_it() {
+        let reply = (0..1000).fold(Reply::done(), |reply, _| reply.with_warning(1287, "odd"));
+        let mut state = SessionState::default();
+        state.diagnostics.record(&Ok(reply));
+        assert_eq!(sent(&state).unwrap().diagnostics.count(), 128);
+    }
+}
