@@ -24,6 +24,8 @@ use crate::types::LogPosition;
 
 /// Maximum number of users that a carried session has run for, one after the other.
 const USERS_MAX: usize = 64;
+/// Maximum number of variables of both kinds, which is more than a session can have.
+const VARIABLES_MAX: usize = 2048;
 /// Maximum length of the current database with its catalog, in bytes.
 const PLACE_BYTES_MAX: usize = 8 << 10;
 
@@ -55,11 +57,14 @@ impl SessionState {
         if text.is_empty() {
             return Some(Self::default());
         }
-        let state = Self::unpack(&STANDARD.decode(text).ok()?).ok()?;
+        let mut state = Self::unpack(&STANDARD.decode(text).ok()?).ok()?;
         let place_bytes = state.database.as_ref().map_or(0, String::len);
-        if state.users.len() > USERS_MAX || place_bytes > PLACE_BYTES_MAX {
+        let variables = state.variables.len() + state.user_variables.len();
+        let has_too_many = state.users.len() > USERS_MAX || variables > VARIABLES_MAX;
+        if has_too_many || place_bytes > PLACE_BYTES_MAX {
             return None;
         }
+        state.diagnostics = state.diagnostics.carried();
         Some(state)
     }
 }
