@@ -47,7 +47,7 @@ async function installCopy(version, field) {
   const component = readFileSync(moduleFile("seats@1.0.0"), "latin1");
   writeFileSync(
     file,
-    component.replace("1.0.0", version).replace("is_opennote", `is_open${field}`),
+    component.replace("1.0.0", version).replace("is_open", field),
     "latin1",
   );
   await cluster.sql(`INSTALL MODULE FROM '${file}'`);
@@ -56,9 +56,9 @@ async function installCopy(version, field) {
 async function prepare() {
   await cluster.start(3, undefined, ["--module", moduleFile("kv@1.0.0")]);
   await cluster.activate("seats@1.0.0", "BESIDE");
-  await installCopy("1.0.1", "note");
-  await installCopy("1.0.2", "note");
-  await installCopy("1.0.3", "memo");
+  await installCopy("1.0.1", "is_open");
+  await installCopy("1.0.2", "is_open");
+  await installCopy("1.0.3", "is_sold");
 }
 
 visit(cluster, prepare, (opened, launched) => {
@@ -80,10 +80,10 @@ test("a module without an earlier version offers no rollback, and says so", asyn
 test("a loss of stored values stands first, and only its confirmation adds the token", async () => {
   await tab.go("modules");
   for (const [field, verb, version] of [
-    ["note", "Activate", "1.0.3"],
-    ["memo", "Roll back", "1.0.0"],
+    ["is_open", "Activate", "1.0.3"],
+    ["is_sold", "Roll back", "1.0.0"],
   ]) {
-    const show = { genre: "Opera", cents: {}, is_open: true, parts: [], [field]: "sold out" };
+    const show = { genre: "Opera", cents: {}, parts: [], [field]: true };
     const url = `${cluster.restUrls()[0]}/modules/seats/announce`;
     const body = JSON.stringify({ name: "aida", show });
     const headers = { "Content-Type": "application/json" };
@@ -174,7 +174,7 @@ test("a user without PLUGIN is told why nothing can be activated", async () => {
 // The frontend stays down, so this test comes last.
 test("with a frontend down, an activation says why it waits, and offers a majority", async () => {
   cluster.kill((await cluster.leader()) === 2 ? 1 : 2);
-  await installCopy("1.0.4", "note");
+  await installCopy("1.0.4", "is_open");
   await tab.go("modules");
   await tab.press("Activate…", lineOf("seats@1.0.4"));
   await isInSight(tab.dialog.getByRole("alert").getByText("Not all voters are ready"));
