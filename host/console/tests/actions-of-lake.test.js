@@ -68,9 +68,8 @@ test("a lake without tables offers a new catalog, and its form refuses a retenti
     Warehouse: `file://${cluster.folder}/second`,
     Retention: "7 days",
   });
-  await tab.press("Create catalog");
   await isInSight(tab.dialog.getByRole("alert").getByText(/7 days.*7d/));
-  assert(!(await cluster.sql("SHOW CATALOGS")).some(([name]) => name?.startsWith("second")));
+  assert(await dialogButton(tab, "Create catalog").isDisabled());
   await picture(tab, "new-catalog-refused");
   await tab.answer({ Retention: "7d" }, "Create catalog", "The catalog was created");
   assert.equal(await property("CATALOG second", "history.retention"), "7d");

@@ -12,7 +12,7 @@ import { grid } from "../../parts/grid.js";
 import { grantOn } from "../access/actions.js";
 import { bindRule, checkRule } from "../modules/rules.js";
 import { rowCheck } from "../rules/kinds.js";
-import { INTERNAL, kindOf, named } from "./names.js";
+import { checkRetention, INTERNAL, kindOf, named } from "./names.js";
 
 /**
  * Returns the answer to SHOW CREATE.
@@ -102,7 +102,10 @@ export function setProperty(names, key, value, words) {
       { key: "key", label: "Property", value: key },
       { key: "value", label: "Value", value, optional: true, keepsBlanks: true },
     ],
-    statement: (values) => setting(names, values.key, values.value),
+    statement: (values) => {
+      if (values.key === "history.retention") checkRetention(values.value);
+      return setting(names, values.key, values.value);
+    },
     plan: async (_, signal, values) => {
       const plan = await replacing(names, values.key, values.value, signal);
       const isKnown = plan.basis === "" || (values.key === key && plan.basis === value);

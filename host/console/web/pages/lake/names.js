@@ -96,6 +96,23 @@ export async function lakeTables(signal, type) {
   return found.rows.map((row) => row.map((part) => part ?? ""));
 }
 
+/** @type {Record<string, number>} The units of a duration, in days. */
+const DAYS = { ms: 1 / 864e5, s: 1 / 86_400, m: 1 / 1440, h: 1 / 24, d: 1, w: 7 };
+const RETENTION_DAYS_MAX = 366_000;
+
+/**
+ * Refuses a retention that is no duration. A catalog would store that text, and keep no history.
+ * @param {string} value
+ */
+export function checkRetention(value) {
+  const plain = value.trim().toLowerCase();
+  const [, amount, unit] = plain.match(/^(\d+) *(ms|[smhdw])$/) ?? [];
+  if (["", "0", "off"].includes(plain) || Number(amount) * DAYS[unit] <= RETENTION_DAYS_MAX) return;
+  throw new Error(
+    `The retention ${value} is no duration. Write a whole number with h, d or w, such as 7d, up to 1000 years.`,
+  );
+}
+
 /**
  * Returns the keyword for a catalog, a database or a table.
  * @param {string[]} names

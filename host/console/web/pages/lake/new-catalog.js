@@ -5,6 +5,7 @@ import { name, properties } from "../../core/sql.js";
 import { html, useState } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { button, notice } from "../../parts/basics.js";
+import { checkRetention } from "./names.js";
 
 /** @import { Field, Values } from "../../parts/ask.js" */
 /** @import { Tone } from "../../parts/basics.js" */
@@ -38,6 +39,7 @@ const FIELDS = [
 
 /** @param {Values} values */
 function statement(values) {
+  checkRetention(values.retention);
   const all = {
     type: "iceberg",
     "iceberg.catalog.warehouse": values.url,
