@@ -61,9 +61,10 @@ function runTask(names, suggested) {
   const expires = (/** @type {Record<string, string>} */ { task }) => task === KINDS.expire;
   ask({
     title: `Run a task for ${names.join(".")}`,
-    text: "Expired snapshots and deleted files do not come back. What a tag or another pin keeps stays.",
+    loss: ({ task }) =>
+      task !== KINDS.merge &&
+      "Expired snapshots and deleted files do not come back. What a tag or another pin keeps stays.",
     verb: "Run task",
-    destroys: true,
     fields: [
       { key: "task", label: "Task", value: suggested, choices: Object.values(KINDS) },
       {
@@ -77,7 +78,7 @@ function runTask(names, suggested) {
     ],
     statement: ({ task, older, keep }) => {
       const limits = [
-        older && `older_than => ${text(older)}`,
+        older && `older_than => ${text(older.replace(/ UTC$/, ""))}`,
         keep && `retain_last => ${whole(keep)}`,
       ];
       const call = {

@@ -135,7 +135,8 @@ export function remove(title, words, statement, { settings, after } = {}) {
   const [verb] = title.split(" ");
   ask({
     title,
-    text: words,
+    // A privilege can be granted again, but what is dropped does not come back.
+    ...(statement.startsWith("DROP") ? { loss: () => words } : { text: words }),
     verb,
     destroys: true,
     statement: () => statement,

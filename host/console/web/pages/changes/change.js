@@ -1,12 +1,13 @@
 // One change: its facts, and the definition and the rows of its object before and after it.
 
-import { count } from "../../core/format.js";
+import { count, zoned } from "../../core/format.js";
 import { ONCE, useLoad, useRows } from "../../core/load.js";
 import { may, TO_RESTORE } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { isUnknownDatabase, positionOf, reason } from "../../core/server.js";
 import { html } from "../../core/view.js";
 import { anchor, button, card, empty, facts, head, loaded, muted } from "../../parts/basics.js";
+import { sqlCode } from "../../parts/code.js";
 import { definition } from "../lake/definition.js";
 import {
   atMoment,
@@ -142,7 +143,7 @@ const TITLES = {
  */
 function factsOf(change, tags) {
   const others = Object.entries(details(change)).filter(
-    ([key]) => key !== "action" && key !== "user",
+    ([key]) => !["action", "user", "undo"].includes(key),
   );
   /** @type {[string, string][]} */
   const listed = others.map(([key, value]) => [
@@ -155,10 +156,16 @@ function factsOf(change, tags) {
   return facts([
     ["Action", actionBadge(actionOf(change))],
     ["User", change.User || muted("the cluster")],
-    ["Time", change.Time],
+    ["Time", zoned(change.Time)],
     ["Catalog version", positionOf(Number(change.Lsn))],
     ...listed,
   ]);
+}
+
+/** @param {Row} change a merge or a restore has the statements that undo it */
+function undoOf(change) {
+  const { undo } = details(change);
+  return undo && facts([["To undo it, run", sqlCode(String(undo))]]);
 }
 
 /** @param {{lsn: number, object?: string}} props */
@@ -179,7 +186,9 @@ export function Change({ lsn, object = "" }) {
         ? empty("There is no such change, or it is no longer kept.")
         : [
             hasMoments && html`<${Difference} change=${main} />`,
-            all.map((change) => card({ title: "The change" }, factsOf(change, tags))),
+            all.map((change) =>
+              card({ title: "The change" }, factsOf(change, tags), undoOf(change)),
+            ),
           ],
     ),
   ];

@@ -83,9 +83,10 @@ function welcome(all) {
     ([title, , action], at) =>
       html`<li class=${at < next ? "done" : ""}><h3>${title}</h3>${at === next && action}</li>`,
   );
+  const actions = catalog && may("CREATE EXTERNAL CATALOG") && button("New catalog", newCatalog);
   const note = "There is no table yet, or none on which you have a privilege.";
   return [
-    head({ title: "Welcome to Quorate", note }),
+    head({ title: "Welcome to Quorate", note, actions }),
     card({ title: "Three steps to the first table" }, html`<ol class="steps">${items}</ol>`),
     catalog && html`<${Engines} names=${[lake]} />`,
   ];
