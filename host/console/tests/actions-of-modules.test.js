@@ -45,11 +45,7 @@ const lineOf = (id) =>
 async function installCopy(version, field) {
   const file = join(cluster.folder, `${version}.wasm`);
   const component = readFileSync(moduleFile("seats@1.0.0"), "latin1");
-  writeFileSync(
-    file,
-    component.replace("1.0.0", version).replace("is_open", field),
-    "latin1",
-  );
+  writeFileSync(file, component.replace("1.0.0", version).replace("is_open", field), "latin1");
   await cluster.sql(`INSTALL MODULE FROM '${file}'`);
 }
 
