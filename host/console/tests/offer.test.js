@@ -83,8 +83,8 @@ test("the pages of the lake come and go with the catalog", async () => {
   await showsMenu(["Modules", "seats", ...HOST_PAGES]);
   await tab.page.unrouteAll({ behavior: "wait" });
 
-  await tab.run("SET CATALOG default_catalog");
-  await tab.sees("In force: SET CATALOG");
+  await tab.run("CREATE DATABASE shop; USE shop");
+  await tab.sees("In force: USE");
   await cluster.activate("kv@1.0.0");
   await showsMenu(["Modules", "kv", "seats", ...HOST_PAGES]);
   await tab.run("GET colour");

@@ -91,6 +91,7 @@ test("a call shows its result or its error, its row, and the figures of all fron
   await tab.call({ show: "aida", seat: "7", guest: "ann" }, '"guest": "ann"');
   await tab.call({ guest: "bob" }, "seat 7 is taken");
   await tab.sees(/^DUPLICATE$/, tab.card("Answer"));
+  tab.assertQuiet(/status of 409/);
   await tab.showsFigure("Calls", "2");
 
   for (const index of [1, 2])
@@ -231,11 +232,14 @@ test("a full disk is told by its name, and a command that frees space still runs
 
   await setLimit(2 ** 20);
   await allAnswer(undefined);
+  tab.assertQuiet(/status of 503/);
 });
 
 test("a user sees and calls a module only with USE MODULE, and the audit log has it", async () => {
   await cluster.sql("CREATE USER clerk IDENTIFIED BY 'c'");
   const clerk = await Tab.open(browser, cluster.urls[1]);
+  await clerk.go("module", "seats", "calls", "taken");
+  await clerk.call({ show: "aida" }, "[1, 2, 7, 8]");
   await clerk.go();
   await clerk.press("Log out");
   await clerk.logIn("clerk", "c");
@@ -252,7 +256,10 @@ test("a user sees and calls a module only with USE MODULE, and the audit log has
   await tab.answer({ Module: "seats" }, "Grant", "The privilege was granted");
   await clerk.card("Active").getByRole("link", { name: "seats" }).click();
   await clerk.card("Calls").getByRole("link", { name: "taken" }).click();
+  // The client of root's session, which had no token, must not serve the next user.
+  const sent = clerk.page.waitForRequest("**/seats/taken");
   await clerk.call({ show: "aida" }, "[1, 2, 7, 8]");
+  assert.match((await sent).headers().authorization, /^Bearer /);
   await clerk.go("module", "seats", "tables", "seats", "shows");
   await clerk.sees("The table has no row that you may see.");
   await clerk.go("module", "seats", "tables", "seats", "seats");
@@ -310,5 +317,5 @@ test("a command runs once although its frontend, the leader, dies before it answ
   await tab.type("Filter by show", "norma");
   await tab.sees("zoe", tab.row("norma"));
   await tab.page.goto("about:blank");
-  tab.assertQuiet(/Failed to load resource: net::ERR_/);
+  tab.assertQuiet(/Failed to load resource: net::ERR_|status of (409|503)/);
 });
