@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Tab } from "./browser.js";
 import { Cluster, eventually, python, setting } from "./cluster.js";
+import { LAPTOP } from "./shown.js";
 import { visit } from "./visit.js";
 
 const [KEY, SECRET] = ["quorate", "quorate-secret"];
@@ -93,7 +94,7 @@ visit(cluster, prepare, (_, launched) => {
 async function openAs(context, user, ...path) {
   const tab = await Tab.open(browser, cluster.urls[0]);
   context.after(() => tab.page.context().close());
-  await tab.page.setViewportSize({ width: 1280, height: 800 });
+  await tab.page.setViewportSize(LAPTOP);
   await tab.go(...path);
   await tab.logIn(user, "secret");
   return tab;

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Tab } from "./browser.js";
 import { Cluster, eventually, python } from "./cluster.js";
+import { LAPTOP, picture } from "./shown.js";
 import { visit } from "./visit.js";
 
-const LAPTOP = { width: 1280, height: 800 };
 const cluster = new Cluster();
 /** @type {Tab} */
 let tab;
@@ -37,6 +37,7 @@ async function open(...path) {
  * @param {string} name
  */
 async function shoot(name) {
+  await picture(tab, name);
   await tab.shoot(name);
   await tab.page.setViewportSize(LAPTOP);
 }

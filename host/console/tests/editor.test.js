@@ -5,9 +5,8 @@ import { readFileSync } from "node:fs";
 import { beforeEach, test } from "node:test";
 import { Tab } from "./browser.js";
 import { Cluster, eventually } from "./cluster.js";
+import { dialogButton, LAPTOP, picture } from "./shown.js";
 import { visit } from "./visit.js";
-
-const LAPTOP = { width: 1280, height: 800 };
 
 const cluster = new Cluster();
 /** @type {Tab} */
@@ -142,6 +141,7 @@ test("the first error of a long script is in sight, with what was skipped", asyn
 
   await tab.run("SELECT 1; SELEC 2; SELECT 3");
   await tab.sees("Statement 2 of 3 failed");
+  await picture(tab, "sql-error");
   await tab.shoot("sql-error");
 });
 
@@ -187,11 +187,13 @@ test("default roles are shown and changed, and a granted role joins them", async
   assert.equal(await activeRoles("bob"), "clerks, judges");
   await tab.page.reload();
   await tab.sees("judges", tab.card("Grants"));
+  await picture(tab, "access-user");
   await tab.shoot("access-user");
 
   await tab.press("Default roles…");
   await tab.dialog.getByLabel("clerks").uncheck();
   await tab.dialog.getByLabel("guards").check();
+  await picture(tab, "default-roles");
   await tab.answer({}, "Set default roles", "The default roles were set");
   assert.equal(await activeRoles("bob"), "guards, judges");
   await tab.sees("not active after a login", tab.row("clerks"));
@@ -212,6 +214,18 @@ test("a grant does not undo the default roles that another admin has just set", 
   await tab.press("Grant");
   await tab.sees("This has changed since it was shown", tab.dialog);
   assert.equal(await activeRoles("cyd"), "NONE");
+});
+
+test("a choice of default roles does not replace one that the page has not shown", async () => {
+  await cluster.sql("CREATE USER fay IDENTIFIED BY 'secret' DEFAULT ROLE clerks, guards");
+  await tab.go("access", "users", "fay");
+  await tab.press("Default roles…");
+  await tab.dialog.getByLabel("clerks").uncheck();
+  await eventually(async () => assert(await dialogButton(tab, "Set default roles").isEnabled()));
+  await cluster.sql("SET DEFAULT ROLE NONE TO fay");
+  await tab.press("Set default roles");
+  await tab.sees("This has changed since it was shown", tab.dialog);
+  assert.equal(await activeRoles("fay"), "NONE");
 });
 
 test("a button of Access that cannot work says why", async () => {
