@@ -159,6 +159,10 @@ export function singleGrants(grant) {
   return strings(what).map((one) => grant.replace(what, () => text(one)));
 }
 
+/** @param {Token} token a word, or a name in backticks */
+export const nameIn = ({ kind, text }) =>
+  kind === "name" ? text.slice(1, -1).replaceAll("``", "`") : text;
+
 /**
  * Returns the parts of the name after the first FROM of a query.
  * @param {string} statement
@@ -169,8 +173,7 @@ export function selectedFrom(statement) {
   if (from < 0 || !/^(SELECT|WITH)$/i.test(all[0].text)) return [];
   const parts = [];
   for (let at = from + 1; ["word", "name"].includes(all[at]?.kind); at += 2) {
-    const part = all[at].text;
-    parts.push(all[at].kind === "name" ? part.slice(1, -1).replaceAll("``", "`") : part);
+    parts.push(nameIn(all[at]));
     if (all[at + 1]?.text !== ".") break;
   }
   return parts;

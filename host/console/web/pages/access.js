@@ -30,8 +30,10 @@ import {
   grantActiveRole,
   grantPrivilege,
   grantRole,
+  listed,
   loadRoles,
   remove,
+  userText,
 } from "./access/actions.js";
 
 /** @import { Offer } from "../core/offer.js" */
@@ -52,15 +54,6 @@ function useNeedsRoot() {
 /** @param {{granted: string[], chosen?: string[]}} roles */
 const roleBadges = ({ granted, chosen = granted }) =>
   granted.map((role) => badge(chosen.includes(role) ? role : `${role} (inactive)`));
-
-/**
- * Returns the name of a user, with its host unless that is any.
- * @param {string} identity such as `'ada'@'%'`
- */
-function userText(identity) {
-  const [user, host] = strings(identity);
-  return host === "%" ? user : `${user}@${host}`;
-}
 
 /** @param {{user: string, offer: Offer}} props */
 function Users({ user, offer }) {
@@ -114,7 +107,7 @@ function Groups() {
       [
         ["Group", (row) => anchor(row.Group, link(["access", "groups", row.Group])), "name"],
         ["Provider", (row) => muted(row.Integration ?? "")],
-        ["Roles", (row) => roleBadges({ granted: row.Roles.split(", ").filter(Boolean) }), "wide"],
+        ["Roles", (row) => roleBadges({ granted: listed(row.Roles) }), "wide"],
       ],
       "No group has a role.",
     ),

@@ -66,6 +66,15 @@ export function accountOf(identity) {
   return account(user, host);
 }
 
+/**
+ * Returns the name of a user, with its host unless that is any.
+ * @param {string} identity such as `'ada'@'%'`
+ */
+export function userText(identity) {
+  const [user, host] = strings(identity);
+  return host === "%" ? user : `${user}@${host}`;
+}
+
 /** @param {string} typed `ada`, or `ada@10.1.%` */
 function typedAccount(typed) {
   const at = typed.lastIndexOf("@");
@@ -76,9 +85,7 @@ function typedAccount(typed) {
 const roleNames = async () => (await rows("SHOW ROLES").catch(() => [])).map((row) => row.Name);
 
 const userNames = async () =>
-  (await rows("SHOW USERS").catch(() => [])).map((row) =>
-    strings(row.User).join("@").replace(/@%$/, ""),
-  );
+  (await rows("SHOW USERS").catch(() => [])).map((row) => userText(row.User));
 
 /**
  * Returns a lookup of each user's roles. Without `chosen` ones, all are active after a login.
@@ -99,7 +106,7 @@ export async function loadRoles(signal) {
 }
 
 /** @param {string} roles */
-const listed = (roles) => roles.split(", ").filter(Boolean);
+export const listed = (roles) => roles.split(", ").filter(Boolean);
 
 /**
  * @param {string} user quoted, with its host

@@ -2,7 +2,7 @@
 
 import { USUAL_MS, useLoad, useSettled } from "../../core/load.js";
 import { read } from "../../core/server.js";
-import { name, text, tokens } from "../../core/sql.js";
+import { name, nameIn, text, tokens } from "../../core/sql.js";
 import { useMemo } from "../../core/view.js";
 import { INTERNAL, icebergCatalogs, lakeTables, OF_USERS, tablesOf } from "./names.js";
 
@@ -45,15 +45,15 @@ function pathsOf(column, type) {
 
   const open = /** @type {{path: string, isStruct: boolean}[]} */ ([]);
   let [path, before] = [column, ""];
-  for (const { kind, text: token } of tokens(type).filter((one) => one.kind !== "space")) {
+  for (const token of tokens(type).filter((one) => one.kind !== "space")) {
     const around = open.at(-1);
-    if (token === "<" || token === "(") open.push({ path, isStruct: before === "struct" });
-    else if (token === ">" || token === ")") path = open.pop()?.path ?? column;
-    else if (around?.isStruct && (before === "<" || before === ",")) {
-      path = `${around.path}.${kind === "name" ? token.slice(1, -1).replaceAll("``", "`") : token}`;
+    if (["<", "("].includes(token.text)) open.push({ path, isStruct: before === "struct" });
+    else if ([">", ")"].includes(token.text)) path = open.pop()?.path ?? column;
+    else if (around?.isStruct && ["<", ","].includes(before)) {
+      path = `${around.path}.${nameIn(token)}`;
       paths.push(path);
     }
-    before = token;
+    before = token.text;
   }
   return paths;
 }
