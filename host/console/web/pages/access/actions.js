@@ -362,6 +362,12 @@ export function chooseDefaultRoles({ name, account, isOwn, granted, chosen }) {
     ],
     authorization,
     statement: ({ kind, roles }) => setDefaults(account, kind === some ? listed(roles) : undefined),
+    plan: async (_, signal) => {
+      const present = (await loadRoles(signal))(account);
+      const basis = JSON.stringify([present.granted, present.chosen]);
+      const isShown = basis === JSON.stringify([granted, chosen]);
+      return { basis, refusal: !isShown && "These roles have changed. Open this dialog again." };
+    },
     done: "The default roles were set",
   });
 }
