@@ -131,7 +131,8 @@ test("the first error of a long script is in sight, with what was skipped", asyn
   await paste([...queries, "SELEC 1", "CREATE ROLE skipped", "SELECT 'last'"]);
   const error = tab.card("Error 1064");
   await tab.sees("Statement 41 of 43 failed. Skipped: 2 statements", error);
-  assert.equal(await error.locator("pre").innerText(), "CREATE ROLE skipped;\nSELECT 'last'");
+  const named = await error.locator(".statement").allTextContents();
+  assert.deepEqual(named, ["SELEC 1", "CREATE ROLE skipped", "SELECT 'last'"]);
   await eventually(async () => {
     const box = await error.boundingBox();
     assert(box && box.y >= 0 && box.y + box.height <= LAPTOP.height + 1, JSON.stringify(box));

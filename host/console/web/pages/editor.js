@@ -19,7 +19,7 @@ import {
 } from "../core/view.js";
 import { ask, warnings } from "../parts/ask.js";
 import { button, card, empty, head, notice } from "../parts/basics.js";
-import { coloured, sqlCode } from "../parts/code.js";
+import { coloured } from "../parts/code.js";
 import { resultGrid } from "../parts/grid.js";
 
 /** The number of scripts in the history, and the length of the longest one that is kept. */
@@ -112,11 +112,10 @@ function download({ columns, rows }) {
 }
 
 /** @param {string} statement */
-const withoutSecret = (statement) =>
-  hasSecret(statement) ? statement.split(/['"]/)[0] : statement;
-
-/** @param {string} statement */
-const noteOf = (statement) => html`<span class="statement">${withoutSecret(statement)}</span>`;
+function noteOf(statement) {
+  const shown = hasSecret(statement) ? statement.split(/['"]/)[0] : statement;
+  return html`<span class="statement">${shown}</span>`;
+}
 
 /**
  * @param {string} statement
@@ -144,10 +143,9 @@ const reveal = (element) => void element?.scrollIntoView({ block: "nearest" });
 function errorCard(all, at, error, ways) {
   const title = error instanceof Refusal ? `Error ${error.code}` : "Error";
   const skipped = all.slice(at + 1);
-  const lines = skipped.slice(0, SKIPPED_MAX).map((one) => withoutSecret(one).replace(/\s+/g, " "));
-  const place = html`<div class="inner skipped">
+  const place = html`<div class="inner">
     <p>Statement ${at + 1} of ${all.length} failed. Skipped: ${counted(skipped.length, "statement")}</p>
-    ${skipped.length > 0 && sqlCode(lines.join(";\n") + (skipped.length > SKIPPED_MAX ? ";\n…" : ""))}
+    <div class="muted">${skipped.slice(0, SKIPPED_MAX).map(noteOf)}${skipped.length > SKIPPED_MAX && "…"}</div>
   </div>`;
   const content = [notice("bad", reason(error)), all.length > 1 && place, ways];
   return html`<div key="error" ref=${reveal}>${card({ title, note: noteOf(all[at]) }, content)}</div>`;
