@@ -76,7 +76,8 @@ const createCatalog = (name, folder = name) =>
   `CREATE EXTERNAL CATALOG ${name} PROPERTIES ('type' = 'iceberg', 'maintenance' = 'off',
    'iceberg.catalog.warehouse' = 'file://${cluster.folder}/${folder}')`;
 
-test("Maintenance follows another operator's pause, with and without a maintained table", async () => {
+test("Maintenance follows another operator's pause, with and without a maintained table", async (t) => {
+  t.after(() => cluster.sql("RESUME MAINTENANCE"));
   const paused = tab.page.getByText("Maintenance is paused.");
   const followsPause = async () => {
     await cluster.sql("PAUSE MAINTENANCE");
