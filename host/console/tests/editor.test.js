@@ -190,6 +190,7 @@ test("default roles are shown and changed, and a granted role joins them", async
   await tab.sees("judges", tab.card("Grants"));
   await picture(tab, "access-user");
   await tab.shoot("access-user");
+  await tab.page.setViewportSize(LAPTOP);
 
   await tab.press("Default roles…");
   await tab.dialog.getByLabel("clerks").uncheck();
