@@ -5,9 +5,8 @@ import { readFileSync } from "node:fs";
 import { beforeEach, test } from "node:test";
 import { Tab } from "./browser.js";
 import { Cluster, eventually } from "./cluster.js";
+import { dialogButton, LAPTOP, picture } from "./shown.js";
 import { visit } from "./visit.js";
-
-const LAPTOP = { width: 1280, height: 800 };
 
 const cluster = new Cluster();
 /** @type {Tab} */
@@ -132,7 +131,8 @@ test("the first error of a long script is in sight, with what was skipped", asyn
   await paste([...queries, "SELEC 1", "CREATE ROLE skipped", "SELECT 'last'"]);
   const error = tab.card("Error 1064");
   await tab.sees("Statement 41 of 43 failed. Skipped: 2 statements", error);
-  assert.equal(await error.locator("pre").innerText(), "CREATE ROLE skipped;\nSELECT 'last'");
+  const named = await error.locator(".statement").allTextContents();
+  assert.deepEqual(named, ["SELEC 1", "CREATE ROLE skipped", "SELECT 'last'"]);
   await eventually(async () => {
     const box = await error.boundingBox();
     assert(box && box.y >= 0 && box.y + box.height <= LAPTOP.height + 1, JSON.stringify(box));
@@ -142,6 +142,7 @@ test("the first error of a long script is in sight, with what was skipped", asyn
 
   await tab.run("SELECT 1; SELEC 2; SELECT 3");
   await tab.sees("Statement 2 of 3 failed");
+  await picture(tab, "sql-error");
   await tab.shoot("sql-error");
 });
 
@@ -187,11 +188,14 @@ test("default roles are shown and changed, and a granted role joins them", async
   assert.equal(await activeRoles("bob"), "clerks, judges");
   await tab.page.reload();
   await tab.sees("judges", tab.card("Grants"));
+  await picture(tab, "access-user");
   await tab.shoot("access-user");
+  await tab.page.setViewportSize(LAPTOP);
 
   await tab.press("Default roles…");
   await tab.dialog.getByLabel("clerks").uncheck();
   await tab.dialog.getByLabel("guards").check();
+  await picture(tab, "default-roles");
   await tab.answer({}, "Set default roles", "The default roles were set");
   assert.equal(await activeRoles("bob"), "guards, judges");
   await tab.sees("not active after a login", tab.row("clerks"));
@@ -212,6 +216,18 @@ test("a grant does not undo the default roles that another admin has just set", 
   await tab.press("Grant");
   await tab.sees("This has changed since it was shown", tab.dialog);
   assert.equal(await activeRoles("cyd"), "NONE");
+});
+
+test("a choice of default roles does not replace one that the page has not shown", async () => {
+  await cluster.sql("CREATE USER fay IDENTIFIED BY 'secret' DEFAULT ROLE clerks, guards");
+  await tab.go("access", "users", "fay");
+  await tab.press("Default roles…");
+  await tab.dialog.getByLabel("clerks").uncheck();
+  await eventually(async () => assert(await dialogButton(tab, "Set default roles").isEnabled()));
+  await cluster.sql("SET DEFAULT ROLE NONE TO fay");
+  await tab.press("Set default roles");
+  await tab.sees("This has changed since it was shown", tab.dialog);
+  assert.equal(await activeRoles("fay"), "NONE");
 });
 
 test("a button of Access that cannot work says why", async () => {
