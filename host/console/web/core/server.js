@@ -12,6 +12,8 @@ const [DENIED, POSITION_GONE] = [5203, 1789];
 const UNKNOWN_DATABASE = 1049;
 /** The error for what the catalog does not do. */
 const UNSUPPORTED = 1235;
+/** The pages show times in UTC, in which no hour comes twice, whatever zone the cluster has. */
+const IN_UTC = "SET time_zone = 'UTC'";
 /** The statuses by which a proxy says that it got no answer from the frontend. */
 const UNANSWERED = [502, 504];
 
@@ -32,6 +34,7 @@ const UNANSWERED = [502, 504];
  * @property {{name: string, numeric: boolean}[]} columns
  * @property {(string | null)[][]} rows
  * @property {string[]} warnings
+ * @property {number[]} [warning_codes]
  * @property {number} [affected]
  * @property {string | null} position
  *
@@ -278,7 +281,8 @@ export function objects({ columns, rows }) {
  * @param {string} statement
  * @param {AbortSignal} [signal]
  */
-export const read = (statement, signal) => run(statement, { repeatable: true, signal });
+export const read = (statement, signal) =>
+  run(statement, { settings: [IN_UTC], repeatable: true, signal });
 
 /**
  * Works as {@link read}, and returns each row as an object.
@@ -293,6 +297,6 @@ export const rows = async (statement, signal) => objects(await read(statement, s
  * @param {AbortSignal} signal
  */
 export async function allRows(query, signal) {
-  const settings = [`SET sql_select_limit = ${2n ** 64n - 1n}`];
+  const settings = [IN_UTC, `SET sql_select_limit = ${2n ** 64n - 1n}`];
   return objects(await run(query, { settings, repeatable: true, signal }));
 }
