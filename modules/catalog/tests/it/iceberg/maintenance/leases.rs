@@ -4,7 +4,7 @@ use catalog_iceberg::state::maintenance::leases::FAILURES_MAX;
 use catalog_iceberg::state::maintenance::queue::ENDED_MAX;
 use serde_json::json;
 
-use super::super::client::{JACK, LAKE};
+use super::super::client::{Client, JACK, LAKE};
 use super::{DAY, HOUR, Maintained, SECOND, assert_idle, files, maintained};
 
 #[test]
