@@ -28,8 +28,7 @@ use rocksdb::{
 use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
 use super::error::LogError;
 use crate::faults;
-use crate::storage::file_check::check_current;
-use crate::storage::file_check::database_files;
+use crate::storage::file_check::{check_current, database_files};
 use crate::storage::lack_of_room::RoomMaker;
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};

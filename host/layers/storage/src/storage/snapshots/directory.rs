@@ -195,7 +195,7 @@ impl DirectorySnapshots {
             // Flushes most of the data first, so that little is left to flush for the checkpoint.
             state.flush()?;
             crash_point("snapshot-flushed");
-            state.checkpoint(folder)?;
+            state.checkpoint(folder).map_err(|error| checkpoint_failed(state, error.0))?;
             crash_point("snapshot-checkpointed");
 
             let mark = {
