@@ -56,13 +56,7 @@ impl Services {
                 let place = order::scheduled_place(&view, Some(name.as_str()))?;
                 PlaceCommand::CancelScheduled.at(place)
             }
-            ModuleStatement::Deactivate { name, from: None } => {
-                about(ModuleCommand::Deactivate { name })
-            }
-            ModuleStatement::Deactivate { name, from: Some(from) } => {
-                let expected = find(&view, &from)?.manifest.digest;
-                about(ModuleCommand::DeactivateVersion { name, expected })
-            }
+            ModuleStatement::Deactivate(name) => about(ModuleCommand::Deactivate { name }),
             ModuleStatement::Retire(module) => {
                 about(ModuleCommand::Retire { digest: find(&view, &module)?.manifest.digest })
             }

@@ -103,7 +103,10 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
         signpost::add(&mut reply, &hint);
     }
     sessions.http().note(reply.status, began.elapsed());
-    let mut response = challenged(response_of((reply, events), &memory));
+    let mut response = challenged(answer::response(reply, &memory));
+    if let Some(events) = events {
+        *response.body_mut() = events;
+    }
     if let Some(origin) = origin {
         origin.share(response.headers_mut());
     }
@@ -111,16 +114,7 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
 }
 
 /// An answer, and the endless body that takes the place of its own.
-pub(crate) type Replied = (HttpReply, Option<Body>);
-
-/// Returns the response to send. `memory` pays for its body until the client has received it.
-pub(crate) fn response_of((reply, events): Replied, memory: &Arc<Memory>) -> Response {
-    let mut response = answer::response(reply, memory);
-    if let Some(events) = events {
-        *response.body_mut() = events;
-    }
-    response
-}
+type Replied = (HttpReply, Option<Body>);
 
 /// Receives the whole request and lets the module answer it. After the login, `memory` is the
 /// account of the user.
@@ -167,19 +161,9 @@ async fn reply(
         }
     };
     drop(receiving);
-    dispatch(services, &mut session, module_request(parts, body), WatchClient::Application).await
-}
-
-/// Lets the host or the module answer a request that has arrived.
-pub(crate) async fn dispatch(
-    services: &dyn FrontendServices,
-    session: &mut Session,
-    request: HttpRequest,
-    client: WatchClient,
-) -> Result<Replied, Failure> {
+    let request = module_request(parts, body);
     if let Some(route) = HostRoute::of(&request)
-        && let Some(replied) =
-            Box::pin(own_reply(services, session, route, &request, client)).await?
+        && let Some(replied) = Box::pin(own_reply(services, &mut session, route, &request)).await?
     {
         return Ok(replied);
     }
@@ -192,12 +176,9 @@ async fn own_reply(
     session: &mut Session,
     route: HostRoute,
     request: &HttpRequest,
-    client: WatchClient,
 ) -> Result<Option<Replied>, Failure> {
     let began = Instant::now();
-    // The console needs the host's answer, also if the module has a route with that path.
-    let contested = if client == WatchClient::Console { None } else { Some(route) };
-    let Some(application) = session.application(request, contested).await? else {
+    let Some(application) = session.application(request, Some(route)).await? else {
         return Ok(None);
     };
     let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
@@ -218,10 +199,13 @@ async fn own_reply(
             let chunks = session.follow(services, application, request, began).await?.into_chunks();
             of_events(chunks.boxed())
         }
-        HostRoute::Watch => match session.watch(services, (application, client), request, began)? {
-            WatchAnswer::Opened(chunks) => of_events(chunks),
-            WatchAnswer::Changed(json) => of_json(json),
-        },
+        HostRoute::Watch => {
+            let asker = (application, WatchClient::Application);
+            match session.watch(services, asker, request, began)? {
+                WatchAnswer::Opened(chunks) => of_events(chunks),
+                WatchAnswer::Changed(json) => of_json(json),
+            }
+        }
     };
     Ok(Some((HttpReply { status: 200, headers, body }, events)))
 }

@@ -14,8 +14,9 @@ import { grid } from "../../parts/grid.js";
 function drop(row) {
   ask({
     title: `Drop the webhook ${row.Name}?`,
-    loss: () => "Events that still wait are never sent.",
+    text: "Events that still wait are not sent.",
     verb: "Drop webhook",
+    destroys: true,
     statement: () => `DROP WEBHOOK ${name(row.Name)}`,
     done: "The webhook was dropped",
   });

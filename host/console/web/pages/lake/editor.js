@@ -2,10 +2,8 @@
 
 import { run } from "../../core/server.js";
 import { name, selectedFrom } from "../../core/sql.js";
-import { html, Shared } from "../../core/view.js";
+import { html } from "../../core/view.js";
 import { catalogs, INTERNAL, lakeLink } from "./names.js";
-
-/** @import { Carried } from "../../core/server.js" */
 
 export const NOTE = "Statements for the catalog and the cluster. Engines read the rows of tables.";
 export const EXAMPLES = [
@@ -15,28 +13,28 @@ export const EXAMPLES = [
 ];
 
 /**
- * Lets a session begin in the user's only catalog, so that a short name means one of its tables.
- * @param {Shared<Carried>} carried
+ * Returns the settings that begin in the user's only catalog, so that a short name means one of its
+ * tables.
  * @param {AbortSignal} signal
  */
-export async function begin(carried, signal) {
+export async function firstSettings(signal) {
   const [only, ...others] = await catalogs(signal);
-  if (!only || others.length > 0 || only.Catalog === INTERNAL) return;
-  await run(`SET CATALOG ${name(only.Catalog)}`, { carried, signal, repeatable: true });
+  if (!only || others.length > 0 || only.Catalog === INTERNAL) return [];
+  const statement = `SET CATALOG ${name(only.Catalog)}`;
+  await run(statement, { signal, repeatable: true });
+  return [statement];
 }
 
 /**
  * Returns the ways to the rows of the Iceberg table that a query reads, if it reads one.
  * @param {string} statement
- * @param {Carried} last the session after the query
+ * @param {string[]} settings
  * @param {AbortSignal} signal
  */
-export async function waysToRows(statement, last, signal) {
+export async function waysToRows(statement, settings, signal) {
   const parts = selectedFrom(statement);
   if (parts.length === 0 || parts.length > 3 || parts.at(-1)?.includes("$")) return undefined;
-  // A copy, because the editor's session must keep the error for SHOW ERRORS.
-  const carried = new Shared(last);
-  const { rows } = await run("SELECT CATALOG(), DATABASE()", { carried, signal });
+  const { rows } = await run("SELECT CATALOG(), DATABASE()", { settings, signal });
   const names = [...rows[0].slice(0, 3 - parts.length).map((one) => one ?? ""), ...parts];
   const isRelation = ["", "information_schema", "quorate", "sys"].includes(names[1]);
   if (names[0] === INTERNAL || isRelation) return undefined;

@@ -1,6 +1,6 @@
 // Time travel: the picker of a point in time, and the bar above a catalog that is shown at one.
 
-import { counted, pointInTime } from "../../core/format.js";
+import { counted, timeText } from "../../core/format.js";
 import { may, momentOf, TO_RESTORE } from "../../core/rights.js";
 import { link, route } from "../../core/route.js";
 import { rows } from "../../core/server.js";
@@ -22,8 +22,9 @@ const [TAG, TIME, POSITION, NOW] = ["A catalog tag", "A time", "A catalog versio
 
 /** @param {Values} values */
 function chosen({ kind, tag, time, position }) {
-  if (kind === TIME) return pointInTime(`${time}Z`);
-  return { [TAG]: tag, [POSITION]: pointInTime(position) }[kind] ?? "";
+  // A browser leaves out seconds that are 0.
+  const moments = { [TAG]: tag, [TIME]: `${time.padEnd(19, ":00")}Z`, [POSITION]: position.trim() };
+  return moments[kind] ?? "";
 }
 
 /**
@@ -55,7 +56,7 @@ export async function pickMoment(catalog, address) {
         key: "time",
         label: "Time in UTC",
         type: "datetime-local",
-        value: new Date(Date.now() - SUGGESTED_AGE_MS).toISOString().slice(0, 19),
+        value: timeText(Date.now() - SUGGESTED_AGE_MS).replace(" ", "T"),
         shown: only(TIME),
       },
       {
@@ -70,6 +71,7 @@ export async function pickMoment(catalog, address) {
       const found = await databases(atMoment(catalog, chosen(values)), signal);
       return {
         view: notice("good", `This point in time has ${counted(found.length, "database")}.`),
+        allows: true,
       };
     },
     act: async (values) => void location.assign(address(chosen(values))),

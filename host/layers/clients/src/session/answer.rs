@@ -108,10 +108,7 @@ impl Session {
     }
 
     /// Returns the accounts after everything that the client has seen, for example its own `GRANT`.
-    pub(super) async fn recent_accounts(
-        &self,
-        running: &Running,
-    ) -> Result<Arc<Accounts>, Failure> {
+    async fn recent_accounts(&self, running: &Running) -> Result<Arc<Accounts>, Failure> {
         let backend = self.sessions.backend();
         let waited = backend.execute(self.context(running), Statement::Wait);
         running.wait(Effect::None, waited).await?;

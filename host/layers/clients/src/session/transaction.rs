@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use quorate_sql::{Completion, TokenKind, TransactionMode, tokens};
-use quorate_wire::{Codec, DecodeError, Failure, Reader, Reply, Value, Writer, codec, errors};
+use quorate_wire::{Failure, Reply, Value, errors};
 
 use crate::contract::is_shipped;
 use crate::session::running::{Effect, Running};
@@ -76,26 +76,12 @@ pub(super) struct Transaction {
     /// The savepoints after which nothing was changed.
     clean_savepoints: BTreeSet<String>,
     /// True from `LOCK TABLES` to `UNLOCK TABLES` or `BEGIN`.
-    pub has_locks: bool,
+    has_locks: bool,
     /// True if the client believes that it keeps other writers out, which no snapshot does.
     has_write_locks: bool,
     modes: Modes,
     /// The snapshot, from the first statement that relies on one.
     pub snapshot: Option<TransactionSnapshot>,
-}
-codec!(struct Transaction {
-    open, written, clean_savepoints, has_locks, has_write_locks, modes, snapshot as LeftOut,
-});
-
-/// Leaves the snapshot out of a carried session, which never has one.
-struct LeftOut(Option<TransactionSnapshot>);
-
-impl Codec for LeftOut {
-    fn encode(&self, _: &mut Writer) {}
-
-    fn decode(_: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        Ok(Self(None))
-    }
 }
 
 /// The modes that replace those of the session for one transaction.
@@ -104,7 +90,6 @@ struct Modes {
     is_read_only: Option<bool>,
     needs_snapshot: Option<bool>,
 }
-codec!(struct Modes { is_read_only, needs_snapshot });
 
 impl Transaction {
     /// Sets the modes of this transaction, or of the next one if none has begun.
@@ -176,8 +161,7 @@ impl Session {
         &mut self,
         demands: TransactionDemands,
     ) -> Option<TransactionSnapshot> {
-        let ends_with_statement = self.has_one_statement || self.is_carried;
-        if !demands.needs_snapshot || ends_with_statement || self.transaction.has_write_locks {
+        if !demands.needs_snapshot || self.has_one_statement || self.transaction.has_write_locks {
             return None;
         }
         Some(self.transaction.snapshot.get_or_insert_default().clone())

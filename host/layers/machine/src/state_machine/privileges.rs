@@ -63,8 +63,7 @@ pub fn needed(command: &HostCommand) -> Access {
             | ModuleCommand::CancelScheduled
             | ModuleCommand::Retire { .. }
             | ModuleCommand::Purge { .. }
-            | ModuleCommand::Deactivate { .. }
-            | ModuleCommand::DeactivateVersion { .. },
+            | ModuleCommand::Deactivate { .. },
         )
         | HostCommand::Beside {
             command: PlaceCommand::Activate(_) | PlaceCommand::CancelScheduled,

@@ -331,15 +331,13 @@ pub(super) struct MemoryLimit {
     pub held_bytes: usize,
     /// True if the memory was not allowed to grow.
     pub has_refused: bool,
-    /// Charges the memory of a read-only call or a trial before it grows. A refusal ends the call.
+    /// Charges the memory of a read-only call before it grows. A refusal ends the call.
     pub meter: Option<Meter>,
-    /// The memory of a trial's writes, which the meter charges too.
-    pub written_bytes: usize,
 }
 
 impl MemoryLimit {
     pub fn new(bytes: u64) -> Self {
-        Self { bytes, held_bytes: 0, has_refused: false, meter: None, written_bytes: 0 }
+        Self { bytes, held_bytes: 0, has_refused: false, meter: None }
     }
 }
 
@@ -356,7 +354,7 @@ impl ResourceLimiter for MemoryLimit {
         }
         if allowed {
             if let Some(meter) = &mut self.meter {
-                meter(desired + self.written_bytes)?;
+                meter(desired)?;
             }
             self.held_bytes = desired;
         }

@@ -1,6 +1,5 @@
 //! Commit rules over HTTP.
 
-mod conditions;
 mod counts;
 mod doubts;
 mod once;

@@ -1,0 +1,33 @@
+// The meaning of a failed attempt for its call. tests/clients/call_cases.json has the cases.
+
+const VERDICTS = ["final", "refused", "retry", "unknown"];
+/** The errors with which a frontend of release 0.6.0 asks for another attempt. */
+const PASSING = [
+  "BUSY",
+  "DISK_FULL",
+  "LAGGING",
+  "NO_LEADER",
+  "NO_THREAD",
+  "OUT_OF_MEMORY",
+  "SHUTTING_DOWN",
+  "STORAGE_UNREACHABLE",
+  "UNREADABLE_STATE",
+];
+/** The errors that only a function returns, and that such a frontend keeps for their keys. */
+const KEPT = ["APPLICATION", "CONFLICT", "DUPLICATE"];
+
+/**
+ * `final` holds for all attempts. After `refused` and `retry` only this attempt has changed
+ * nothing, and after `unknown` it may have run.
+ * @param {number} status
+ * @param {string} [error] the name of the error
+ * @param {string | null} [stated] is missing after a proxy and a frontend of release 0.6.0
+ */
+export function verdictOn(status, error = "", stated = null) {
+  if (stated && VERDICTS.includes(stated)) return stated;
+  if (KEPT.includes(error)) return "final";
+  if (PASSING.includes(error) || status === 429) return "retry";
+  // With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
+  const isRefusal = status !== 408 && (status <= 431 || status === 501);
+  return isRefusal || error === "MODULE_ABORTED" ? "refused" : "unknown";
+}
