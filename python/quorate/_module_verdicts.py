@@ -68,4 +68,4 @@ def _verdict_on(status: int, error: str | None) -> str:
     # With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
     if status == HTTPStatus.REQUEST_TIMEOUT or status > HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE:
         return "unknown"
-    return "refused"
+    return "refused" if status >= HTTPStatus.MULTIPLE_CHOICES else "unknown"

@@ -28,6 +28,6 @@ export function verdictOn(status, error = "", stated = null) {
   if (KEPT.includes(error)) return "final";
   if (PASSING.includes(error) || status === 429) return "retry";
   // With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
-  const isRefusal = status !== 408 && (status <= 431 || status === 501);
+  const isRefusal = (status >= 300 && status <= 431 && status !== 408) || status === 501;
   return isRefusal || error === "MODULE_ABORTED" ? "refused" : "unknown";
 }
