@@ -173,7 +173,7 @@ ifneq ($(call wanted,defects),)
 endif
 
 # CI cannot afford these files of host/console/tests.
-costly_console_files = $(patsubst %,host/console/tests/%.test.js,client-kills diff diff-rows large rows travel)
+costly_console_files = $(patsubst %,host/console/tests/%.test.js,bucket client-kills diff diff-rows large rows travel)
 stale_console_files = $(filter-out $(wildcard $(costly_console_files)),$(costly_console_files))
 console_files = $(or $(files),$(filter-out $(if $(ONLY),$(costly_console_files)),$(wildcard host/console/tests/*.test.js)))
 
@@ -185,7 +185,8 @@ test-console: build  ## the console in Chromium; pictures go to target/console; 
 	@clients=$$(xtask/setup.sh lake) && tools=$$(xtask/setup.sh lake-tools) && \
 		provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
 		nginx=$$(xtask/setup.sh nginx) && spark=$(if $(filter %/rows.test.js,$(console_files)),$$(xtask/setup.sh spark)) && \
-		QUORATE_NGINX=$$nginx QUORATE_TOOLS=$$tools SPARK_FOLDER=$$spark \
+		engines=$(if $(filter %/bucket.test.js,$(console_files)),$$(xtask/setup.sh engines)) && \
+		QUORATE_NGINX=$$nginx QUORATE_TOOLS=$$tools SPARK_FOLDER=$$spark QUORATE_ENGINES=$$engines \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
 		"$$node" --test --test-concurrency=2 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \

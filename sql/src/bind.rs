@@ -46,11 +46,14 @@ pub fn bind(text: &str, literals: &[String]) -> Result<String, ParseError> {
     let mut at = 0;
     for (offset, literal) in offsets.into_iter().zip(literals) {
         bound.push_str(&text[at..offset]);
-        // Without the blank, `a-?` and -1 would make a comment.
-        if bound.ends_with('-') && literal.starts_with('-') {
-            bound.push(' ');
+        // A blank after `--` would make a comment. For StarRocks, so would `a-?` and -1.
+        if bound.ends_with("--") {
+            bound.extend(["(", literal.as_str(), ")"]);
+        } else if bound.ends_with('-') && literal.starts_with('-') {
+            bound.extend([" ", literal.as_str()]);
+        } else {
+            bound.push_str(literal);
         }
-        bound.push_str(literal);
         at = offset + 1;
     }
     bound.push_str(&text[at..]);
@@ -79,6 +82,8 @@ mod tests {
     fn a_negative_number_after_a_minus_makes_no_comment() {
         let bound = bind("SELECT 1-? FROM t WHERE a = ?", &["-1".into(), "2".into()]).unwrap();
         assert_eq!(bound, "SELECT 1- -1 FROM t WHERE a = 2");
+        let bound = bind("SELECT 1--?, 1---?", &["-1".into(), " -1".into()]).unwrap();
+        assert_eq!(bound, "SELECT 1--(-1), 1---( -1)");
     }
 
     #[test]

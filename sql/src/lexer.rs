@@ -1,7 +1,7 @@
 //! Splits a text into tokens, by MySQL's rules for quotes and comments.
 //!
-//! - `--` and `#` start a comment that ends with the line. As in StarRocks, no blank has to follow,
-//!   so `5--1` is 5. `/* */` does not nest.
+//! - `#` starts a comment that ends with the line. So does `--` before a blank, a control character
+//!   or the end, so `5--1` is 6; but see [`stored_tokens`]. `/* */` does not nest.
 //! - `/*!40101 SET x */` is an executable comment. Its content is executed if its version is not
 //!   newer than the version that this server reports. Otherwise it is an ordinary comment.
 //! - `'..'` and `".."` are strings, with doubled quotes and backslash escapes. `` `..` `` is an
@@ -32,6 +32,18 @@ pub fn tokens(text: &str) -> Result<Vec<Token<'_>>, ParseError> {
     tokens.map_err(|error| error.without_secrets(text))
 }
 
+/// Returns the tokens of a query, expression or condition that the catalog stores. There `--`
+/// always begins a comment, as for StarRocks and the other engines that read or wrote the text. The
+/// parser puts a blank between two minus signs of such a text.
+///
+/// # Errors
+///
+/// As [`tokens`].
+pub fn stored_tokens(text: &str) -> Result<Vec<Token<'_>>, ParseError> {
+    let all = Lexer::bounded(text).and_then(|lexer| Lexer { is_stored: true, ..lexer }.read_all());
+    all.map(|(tokens, _)| tokens).map_err(|error| error.without_secrets(text))
+}
+
 /// An iterator over the tokens of a text. It must not be used after an error.
 pub(crate) struct Lexer<'a> {
     text: &'a str,
@@ -42,6 +54,8 @@ pub(crate) struct Lexer<'a> {
     /// The end of the previous token if that is a name, otherwise `None`. A point directly after a
     /// name separates two names, as in `d.5t`, and does not begin a number.
     name_end: Option<usize>,
+    /// True if `--` begins a comment also without a blank.
+    is_stored: bool,
 }
 
 impl<'a> Iterator for Lexer<'a> {
@@ -64,14 +78,25 @@ impl<'a> Lexer<'a> {
 
     /// Starts at the beginning of a text of any length, to read its first words.
     pub fn new(text: &'a str) -> Self {
-        Self { text, at: 0, executable: None, executables_seen: false, name_end: None }
+        Self {
+            text,
+            at: 0,
+            executable: None,
+            executables_seen: false,
+            name_end: None,
+            is_stored: false,
+        }
     }
 
     /// Returns all tokens of `text`, and whether it has executable comments.
     pub fn tokens(text: &'a str) -> Result<(Vec<Token<'a>>, bool), ParseError> {
-        let mut lexer = Self::bounded(text)?;
+        Self::bounded(text)?.read_all()
+    }
+
+    fn read_all(mut self) -> Result<(Vec<Token<'a>>, bool), ParseError> {
+        let text = self.text;
         let mut tokens = Vec::new();
-        for token in lexer.by_ref() {
+        for token in self.by_ref() {
             let token = token?;
             if tokens.len() >= TOKENS_MAX {
                 let reason = format!("a statement has at most {TOKENS_MAX} tokens");
@@ -79,7 +104,7 @@ impl<'a> Lexer<'a> {
             }
             tokens.push(token);
         }
-        Ok((tokens, lexer.executables_seen))
+        Ok((tokens, self.executables_seen))
     }
 
     /// Returns whether the last token is inside an executable comment.
@@ -181,7 +206,7 @@ impl<'a> Lexer<'a> {
             let rest = &self.text[self.at..];
             let trimmed = rest.trim_start();
             self.at += rest.len() - trimmed.len();
-            if trimmed.starts_with('#') || trimmed.starts_with("--") {
+            if trimmed.starts_with('#') || self.begins_dash_comment(trimmed) {
                 self.at += trimmed.find('\n').unwrap_or(trimmed.len());
             } else if trimmed.starts_with("*/") && self.executable.is_some() {
                 self.executable = None;
@@ -196,6 +221,11 @@ impl<'a> Lexer<'a> {
                 return Ok(());
             }
         }
+    }
+
+    fn begins_dash_comment(&self, rest: &str) -> bool {
+        let Some(after) = rest.strip_prefix("--") else { return false };
+        self.is_stored || after.chars().next().is_none_or(|c| c.is_whitespace() || c.is_control())
     }
 
     /// Enters an executable comment that this server has to execute, or skips any other comment.

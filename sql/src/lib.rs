@@ -73,7 +73,7 @@ mod token;
 pub use ast::*;
 pub use bind::{bind, placeholders};
 pub use error::{ErrorKind, ParseError};
-pub use lexer::tokens;
+pub use lexer::{stored_tokens, tokens};
 pub use like::{LikePattern, like_match};
 pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};
 pub use quote::{quote_ident, quote_string};

@@ -295,14 +295,15 @@ impl<'a> Parser<'a> {
         let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else {
             return Err(self.expected(what));
         };
-        if !self.executables {
-            return Ok(self.text[first.start..last.end()].to_owned());
-        }
         let mut text = String::with_capacity(last.end() - first.start);
         let mut end = first.start;
         for token in tokens {
             let gap = &self.text[end..token.start];
-            text.push_str(if gap.trim().is_empty() { gap } else { " " });
+            // In a stored text, two minus signs would begin a comment.
+            if text.ends_with('-') && self.text[end..].starts_with('-') {
+                text.push(' ');
+            }
+            text.push_str(if !self.executables || gap.trim().is_empty() { gap } else { " " });
             text.push_str(token.text);
             end = token.end();
         }

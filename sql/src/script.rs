@@ -1,11 +1,11 @@
 //! Prepares a user's query or expression for a statement that somebody else will execute.
 //!
 //! The command-line clients of MySQL and MariaDB split their input themselves, and run commands of
-//! their own such as `\!`. They know other comments than the lexer does: `--x` is none for them, so
-//! a `;` behind it ends the statement. They also drop the CR of CR LF, and `mysqldump` cuts a
+//! their own such as `\!`. They know other comments than a stored text has: `--x` is none for them,
+//! so a `;` behind it ends the statement. They also drop the CR of CR LF, and `mysqldump` cuts a
 //! statement at a NUL.
 
-use crate::lexer::Lexer;
+use crate::lexer::stored_tokens;
 use crate::quote::{quote_double, quote_string};
 use crate::token::{Token, TokenKind};
 
@@ -29,7 +29,7 @@ pub fn survives_dump(text: &str) -> bool {
 /// Returns `None` if there is no such form: the text is empty, has several statements or a command
 /// of the clients, or has a quote or comment that does not end.
 pub fn for_script(text: &str) -> Option<String> {
-    let (mut tokens, _) = Lexer::tokens(text).ok()?;
+    let mut tokens = stored_tokens(text).ok()?;
     let mut end = text.len();
     while let Some(last) = tokens.pop_if(|last| last.text == ";") {
         end = last.start;

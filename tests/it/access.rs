@@ -86,6 +86,21 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
 }
 
 #[test]
+fn the_metrics_of_the_console_name_only_the_modules_that_the_user_may_use() {
+    let cluster = Cluster::start_with(1, Some(quorate_tests::modules::KV));
+    let frontend = &cluster.frontends[0];
+    close(&cluster);
+    let metrics = |user| get(frontend, user, "/api/v1/console/metrics").1;
+    let active = "quorate_module_active{module=\"kv\"";
+    assert!(metrics(ROOT).contains(active));
+
+    let hidden = metrics(ETL);
+    assert!(hidden.contains("\nquorate_term ") && !hidden.contains("\"kv"), "{hidden}");
+    sql(frontend, ROOT, "GRANT USE MODULE ON MODULE kv TO USER etl").expect(0, &[]);
+    eventually("the user sees its module", || metrics(ETL).contains(active).then_some(()));
+}
+
+#[test]
 fn a_user_without_a_password_logs_in_at_each_port_with_a_token_only() {
     let cluster = Cluster::start(1);
     close(&cluster);

@@ -57,6 +57,8 @@ fn each_call_has_its_own_result_and_events_and_an_atomic_batch_has_all_or_none()
     let costly = json!({"call": "fill", "arguments": {"show": "tosca", "first": 0, "count": 1000}});
     let refused = client.call("batch.json", &json!({"calls": [costly]}));
     assert!(refused.body.to_string().contains("10000000 units of fuel"), "{refused:?}");
+    let refused = client.call("taken", &json!({"show": "x".repeat(5000)}));
+    assert_eq!(refused.error(), (413, "TOO_LARGE"));
     let misspelt = json!({"atomc": true, "calls": [reservation(9)]});
     for body in [json!({"calls": []}), json!([reservation(9)]), misspelt] {
         assert_eq!(client.call("batch.json", &body).error(), (400, "INVALID_ARGUMENT"));

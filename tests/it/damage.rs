@@ -36,7 +36,15 @@ pub fn wait_healed(frontend: &mut Frontend, count: usize) {
 
 /// Makes a data directory look as if it had healed as often today as it may.
 pub fn use_up_healings(meta: &Path) {
-    let past = json!({"total": HEALINGS_MAX, "times_us": vec![wall_clock_us(); HEALINGS_MAX]});
+    note_healings(meta, HEALINGS_MAX, 0);
+}
+
+/// Makes a data directory look as if it had healed `total` times today, and `outvoted` of these
+/// times from an outvoted state.
+pub fn note_healings(meta: &Path, total: usize, outvoted: usize) {
+    let times = |count: usize| vec![wall_clock_us(); count];
+    let past =
+        json!({"total": total, "times_us": times(total), "outvoted_times_us": times(outvoted)});
     let written = Notes::Folder(meta.to_owned()).set(Note::Healings, Some(past.to_string()));
     written.expect("a test may write files");
 }

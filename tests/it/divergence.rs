@@ -7,7 +7,7 @@ use quorate::types::Vote;
 use quorate_tests::files::{falsify, files};
 use quorate_tests::{Cluster, Ended, Mariadb, eventually, modules, run_program};
 
-use crate::damage::{node_id, use_up_healings, wait_healed};
+use crate::damage::{node_id, note_healings, use_up_healings, wait_healed};
 
 /// Exit code of a frontend whose state must not be used.
 const DAMAGE: i32 = 65;
@@ -22,6 +22,8 @@ fn an_outvoted_frontend_copies_the_state_of_another_one_and_keeps_its_own_as_evi
     let meta = cluster.frontends[wrong].meta_dir();
     cluster.frontends[wrong].stop();
     falsify(&meta);
+    // Healings of other damage do not count towards the two of an outvoted state.
+    note_healings(&meta, 5, 1);
     cluster.frontends[wrong].start();
 
     wait_healed(&mut cluster.frontends[wrong], 1);
@@ -29,6 +31,16 @@ fn an_outvoted_frontend_copies_the_state_of_another_one_and_keeps_its_own_as_evi
     assert_eq!(node_id(&cluster, wrong), id);
     assert_eq!(cluster.frontends[wrong].mariadb().ok("GET kept").column("value"), ["1"]);
     assert_eq!(aside(&meta).len(), 1);
+
+    // That was the second one, so a further outvoted state stays.
+    cluster.frontends[wrong].stop();
+    falsify(&meta);
+    cluster.frontends[wrong].start();
+    cluster.frontends[right].mariadb().ok("PUT kept 2");
+    wait_quarantined(&cluster.frontends[wrong].mariadb(), "GET kept");
+    cluster.frontends[wrong].stop();
+    cluster.frontends[wrong].start();
+    cluster.frontends[wrong].expect_end(DAMAGE, &["healed an outvoted state 2 times"]);
 }
 
 /// This frontend may not heal by itself, as after a defect that has come back several times.

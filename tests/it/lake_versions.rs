@@ -81,7 +81,11 @@ fn a_restore_changes_only_what_the_command_names() {
     lake.run("restore before --all --catalog other").expect(1, &["other"]);
     assert_eq!(lake.column("restore before --all --dry-run", "Change").len(), 2);
     assert_eq!(lake.tables(), ["later", "orders"]);
-    lake.run("restore before --table shop.it's").expect(0, &[]);
+    let version = lake.column("restore before --all --dry-run", "Version").remove(0);
+    let version = version.as_str().expect("a version is a text");
+    lake.sql("ALTER TABLE lake.shop.later ADD COLUMN note STRING");
+    lake.run(&format!("restore before --all --if-version {version}")).expect(1, &["shop.later"]);
+    lake.run(&format!("restore before --table shop.it's --if-version {version}")).expect(0, &[]);
     assert_eq!(lake.tables(), ["it's", "later", "orders"]);
     lake.run("restore same --database shop").expect(0, &[]);
     assert_eq!(lake.tables(), ["it's", "orders"]);

@@ -77,7 +77,10 @@ fn an_activation_is_planned_waits_for_its_lsn_or_time_and_can_be_called_off() {
     client.error("ROLLBACK MODULE FROM 'kv@9.0.0'", "is not installed");
     let attempts = "SELECT COUNT(*) AS n FROM quorate.module_history";
     assert_ne!(client.ok(attempts).column("n"), ["0"]);
-    client.ok("ROLLBACK MODULE FROM 'kv@1.0.1'");
+    client.error("ROLLBACK MODULE FROM 'kv@1.0.0'", "ERROR 1020");
+    client.error("ROLLBACK MODULE FROM 'kv@1.0.1' TO 'kv@1.0.1'", "ERROR 1020");
+    client.error("DEACTIVATE MODULE 'kv' FROM 'kv@1.0.0'", "ERROR 1020");
+    client.ok("ROLLBACK MODULE FROM 'kv@1.0.1' TO 'kv@1.0.0'");
 
     // Schedules an activation at an LSN.
     client.error("ACTIVATE MODULE 'kv@1.0.1' AT LSN 1", "LSN 1 has passed");

@@ -71,14 +71,20 @@ fn only_users_who_may_install_modules_get_a_panic_and_all_get_the_name_of_a_limi
     jack.error("OVERSIZE", "size limit; nothing was changed (limit exceeded by a value)");
     jack.error("REPLY 2000000", "size limit; nothing was changed (limit exceeded by a reply)");
     let long_key = format!("PUT {} 1", "k".repeat(4097));
+    let long_job = format!("JOB {} 0", "k".repeat(1025));
+    let long_lookup = format!("EVALUATE GET {}", "k".repeat(4097));
     for (statement, number) in [
+        (long_lookup.as_str(), "at most 4096 bytes"),
+        ("LOOP", "fuel"),
         (long_key.as_str(), "keys of 4 KiB"),
         ("OVERSIZE", "values of 1 MiB"),
         ("REPLY 1048577", "reply with 1 MiB"),
         ("FILL 65", "write 64 MiB in 1000000 rows"),
-        ("EMIT topic 1025", "1024 events"),
+        ("EMIT topic 1025", "1024 events with 1 MiB"),
+        (long_job.as_str(), "jobs, with keys of 1 KiB and payloads of 64 KiB"),
     ] {
-        jack.error(statement, number);
+        let error = jack.error(statement, number);
+        assert!(error.contains("ERROR 1153"), "{error}");
     }
 }
 

@@ -103,12 +103,12 @@ class Chaos:
             status, body, stated = send(HUGE_BODY, **{"Content-Encoding": "gzip"})
             assert b"OUT_OF_MEMORY" in body
             self.seen["out of memory"] += 1
+            # The client hears that this attempt has changed nothing, and a copy of it can run.
+            self.held.append(send)
             request.answer(status, body, stated)
         elif fate == "copy":
             status, body, stated = send()
-            # No client can know of a copy while a frontend says that it has not run the request.
-            if status != 503 and b'"retry"' not in body:
-                self.held.append(send)
+            self.held.append(send)
             request.answer(status, body, stated)
         else:
             getattr(request, "forward" if fate == "pass" else fate)()

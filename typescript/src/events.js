@@ -1,5 +1,7 @@
 // Follows the live events of a module from one frontend to the next.
 
+import { fromJson } from "./json.js";
+
 /** @import { EventOptions } from "./index.js" */
 /** @import { Scope } from "./scope.js" */
 /** @import { Reconnector } from "./streams.js" */
@@ -26,7 +28,7 @@ export async function* followEvents(scope, streams, { topics, after }) {
         for await (const { name, id, data } of events) {
           position = id ?? position;
           if (name.startsWith(HOST_PREFIX) || position === undefined) continue;
-          yield { topic: name, data: JSON.parse(data), position };
+          yield { topic: name, data: fromJson(data), position };
         }
       } catch (failure) {
         await streams.recover(scope, failure);

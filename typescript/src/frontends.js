@@ -1,6 +1,7 @@
 // The frontends of a cluster: which one is in use, and how one request is sent to it.
 
 import { describe, NoAnswer, Refused, refusalIn } from "./errors.js";
+import { fromJson } from "./json.js";
 
 /** @import { Login } from "./login.js" */
 /** @import { Scope } from "./scope.js" */
@@ -214,7 +215,7 @@ export async function exchange(within, base, token, request, limitMs) {
   try {
     const answer = await open(scope, base, token, request, limitMs);
     const result = await readText(scope, base, answer, limitMs)
-      .then(JSON.parse)
+      .then(fromJson)
       .catch((error) => {
         throw networkFailure(scope, base, error);
       });

@@ -1,4 +1,7 @@
-// Writes arguments as JSON, and refuses each value that `JSON.stringify` would change silently.
+// Writes and reads JSON without the changes that `JSON.stringify` and `JSON.parse` make silently.
+
+/** Finds the strings and the numbers in JSON. */
+const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
  * @param {string} name
@@ -57,3 +60,15 @@ function checkMembers(name, value) {
 
 /** @param {unknown} value */
 export const toJson = (value) => JSON.stringify(value, exact);
+
+/**
+ * Parses an answer. A wide integer becomes the string of its digits also if the module, being older
+ * than release 0.5.0, has written it as a number.
+ * @param {string} text
+ */
+export function fromJson(text) {
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  const isWide = (/** @type {string} */ token) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+  return JSON.parse(text.replace(SCALARS, (token) => (isWide(token) ? `"${token}"` : token)));
+}

@@ -7,6 +7,7 @@
 import { Departures } from "./departure.js";
 import { hasStatus, KeyExpired, NoAnswer, Refused, refusalIn } from "./errors.js";
 import { attemptMs, exchange, Silence } from "./frontends.js";
+import { fromJson } from "./json.js";
 import { randomName } from "./keys.js";
 import { Scope } from "./scope.js";
 import { isTransient, verdictOn } from "./verdicts.js";
@@ -63,7 +64,7 @@ function requestFor(calls) {
 function replyIn({ status, outcome, position, body }) {
   if (status !== 200) return { failure: refusalIn(status, body, outcome) };
   try {
-    return { success: { result: JSON.parse(body), position } };
+    return { success: { result: fromJson(body), position } };
   } catch (cause) {
     return { failure: new NoAnswer("the answer is no JSON", { cause }) };
   }

@@ -2,6 +2,7 @@
 
 import { describe, hasStatus, isolated, NoAnswer, Refused, Unavailable } from "./errors.js";
 import { exchange } from "./frontends.js";
+import { fromJson } from "./json.js";
 import { Queries } from "./queries.js";
 import { Reconnector } from "./streams.js";
 
@@ -165,7 +166,7 @@ export class Watches {
     for await (const { name, data } of streams.read(stream.scope, request)) {
       if (name === "quorate.stream") stream.id = JSON.parse(data).stream;
       if (name !== "quorate.results") continue;
-      const { revision, results } = JSON.parse(data);
+      const { revision, results } = fromJson(data);
       stream.revision = revision;
       this.queries.update(results);
       this.#setConnected(true);

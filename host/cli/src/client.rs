@@ -342,7 +342,8 @@ pub async fn execute_idempotent(
     timeout: Duration,
 ) -> anyhow::Result<ExecuteResponse> {
     let request = request(DEFAULT_MODULE, statement, Consistency::Session, timeout);
-    client.send_as(true, request).await.map_err(|status| call_error(&status))
+    let attempt = move |grpc: GrpcClient| failover::execute_at(grpc, request.clone());
+    client.call(true, attempt).await.map_err(|status| call_error(&status))
 }
 
 fn request(

@@ -105,7 +105,7 @@ export class Tab {
   }
 
   /**
-   * Types into the fields of the dialog, confirms it, and waits for the words of its success.
+   * Types into the fields of the dialog, accepts its losses, confirms it, and waits for its success.
    * @param {Record<string, string>} values
    * @param {string} verb
    * @param {string} success
@@ -117,6 +117,9 @@ export class Tab {
       await (isChoice ? field.selectOption(value) : this.type(label, value, this.dialog));
     }
     const button = this.dialog.getByRole("button", { name: verb, exact: true });
+    const loss = this.card("Loss").getByRole("checkbox");
+    await button.and(this.page.locator(":enabled")).or(loss).first().waitFor();
+    if (await loss.isVisible()) await loss.check();
     await button.click();
     await this.dialog.locator("form").waitFor({ state: "detached" });
     await this.sees(success);

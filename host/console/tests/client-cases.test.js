@@ -1,4 +1,4 @@
-// The client in typescript/ and the console, against a server that a test scripts.
+// The client in typescript/, against a server that a test scripts.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -9,7 +9,6 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, OutcomeUnknown, Unavailable } from "../../../typescript/src/index.js";
-import { verdictOn } from "../web/pages/module/verdicts.js";
 import { eventually } from "./cluster.js";
 
 /** @import { ServerResponse } from "node:http" */
@@ -71,7 +70,6 @@ function echo({ call, body }, answer) {
 
 for (const one of /** @type {Case[]} */ ([...cases.errors, ...cases.answers])) {
   test(`the caller hears the truth after ${JSON.stringify(one)}`, async (t) => {
-    assert.equal(verdictOn(one.status, one.error, one.stated), one.verdict, "the console");
     const body = one.error ? JSON.stringify({ error: one.error, code: 1, message: "" }) : "<p>";
     for (const [history, told] of Object.entries(cases.told[one.verdict])) {
       const lost = history === "alone" ? 0 : 1;
@@ -211,4 +209,15 @@ test("the silence of a call ends no stream at the URL of a proxy", async (t) => 
   await client.call("put");
   await client.call("put");
   assert.equal(posts.filter(({ call }) => call === "watch.json").length, 1);
+});
+
+test("a wide integer that an old module writes as a number keeps its digits", async (t) => {
+  const result = '[9007199254740993,-9007199254740993,9007199254740991,"a \\"9007199254740993"]';
+  const event = `event: quorate.results\ndata: {"revision":0,"results":{"1":{"result":${result}}}}`;
+  const { client } = await scripted(t, ({ call }, answer) =>
+    call === "watch.json" ? answer.write(`${event}\n\n`) : answer.writeHead(200, FINAL).end(result),
+  );
+  const exact = ["9007199254740993", "-9007199254740993", 2 ** 53 - 1, 'a "9007199254740993'];
+  assert.deepEqual(await client.call("put"), exact);
+  assert.deepEqual(await new Promise((done) => client.watch("get", {}, done)), exact);
 });

@@ -5,9 +5,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { toJson } from "../../../typescript/src/json.js";
 import * as counts from "../web/core/call-counts.js";
 import { problems } from "../web/pages/cluster/problems.js";
-import { firstText, indented, jsonOf, typeName, typesIn } from "../web/pages/module/values.js";
+import { firstText, indented, parsed, typeName, typesIn } from "../web/pages/module/values.js";
 import { isLakeFile, LAKE_FILES } from "./lake-files.js";
 
 /** @import { NamedType, Shape } from "../web/core/offer.js" */
@@ -30,13 +31,19 @@ test("a build without the lake has exactly the scripts that its first page impor
     for (const [, word, path] of code.matchAll(/\b(from|import|import\()\s*["'](\.[^"']+)["']/g)) {
       const target = join(dirname(name), path);
       if (word === "import(") onDemand.push([name, target]);
-      else imported.add(target);
+      else if (target !== "client/index.js") imported.add(target);
     }
   }
   const kept = all.filter((name) => name.endsWith(".js") && !isLakeFile(name));
   assert.deepEqual([...imported].sort(), kept.sort());
   assert.deepEqual(onDemand, [["core/offer.js", "lake-console.js"]]);
 });
+
+/**
+ * Returns what the client sends for the text of a field.
+ * @param {Parameters<typeof parsed>} field
+ */
+const jsonOf = (...field) => toJson(parsed(...field));
 
 /** @type {Shape} */
 const I64 = { kind: "integer", min: `${-(2n ** 63n)}`, max: `${2n ** 63n - 1n}` };

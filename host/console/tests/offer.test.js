@@ -32,12 +32,10 @@ test("a module that is written by hand shows its statements, rows and figures", 
   await tab.sees("blue", tab.row("colour"));
 
   const sent = { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" };
-  for (const [module, reason] of [
-    ["kv", /has no calls/],
-    ["gone", /is not active/],
-  ]) {
-    const answer = await fetch(`${tab.url}api/v1/console/call?module=${module}&call=a`, sent);
-    assert.match((await answer.json()).error, new RegExp(reason));
+  for (const module of ["kv", "gone"]) {
+    const answer = await fetch(`${tab.url}api/v1/console/modules/${module}/pairs`, sent);
+    assert.equal(answer.status, 404);
+    assert.match(await answer.text(), /is no active service/);
   }
 });
 
@@ -50,7 +48,7 @@ test("a service that is activated beside it enters the menu, and takes calls", a
 });
 
 test("a command whose answers all get lost says so, and is sent again with its key", async () => {
-  await tab.page.route("**/call?*", (route) => route.fetch().then(() => route.abort()));
+  await tab.page.route("**/seats/reserve", (route) => route.fetch().then(() => route.abort()));
   await tab.call({ seat: "8" }, "The command may have taken effect");
   await tab.page.unrouteAll({ behavior: "wait" });
   await tab.press("Send again");
@@ -85,8 +83,8 @@ test("the pages of the lake come and go with the catalog", async () => {
   await showsMenu(["Modules", "seats", ...HOST_PAGES]);
   await tab.page.unrouteAll({ behavior: "wait" });
 
-  await tab.run("SET CATALOG default_catalog");
-  await tab.sees("In force: SET CATALOG");
+  await tab.run("CREATE DATABASE shop; USE shop");
+  await tab.sees("In force: USE");
   await cluster.activate("kv@1.0.0");
   await showsMenu(["Modules", "kv", "seats", ...HOST_PAGES]);
   await tab.run("GET colour");

@@ -1,15 +1,16 @@
-// Catalog and console behind nginx with TLS. The configurations are in docs/operate/network.md.
+// Catalog and console with TLS, and behind the nginx of docs/operate/network.md.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "node:http2";
 import { request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { after, before, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { launch, Tab } from "./browser.js";
-import { Cluster, duckdbRows, eventually, python } from "./cluster.js";
+import { Cluster, duckdbRows, eventually, python, setting } from "./cluster.js";
 import { manualBlock, startNginx } from "./nginx.js";
 
 const cluster = new Cluster();
@@ -185,4 +186,83 @@ test("a job with an old password keeps nobody out, not even on its own machine",
   for (const answer of await Promise.all(tasks)) {
     assert.match(answer, /^401 .*using password|^503 .*was not checked/);
   }
+});
+
+describe("three frontends with certificates", () => {
+  const secure = new Cluster();
+  const own = (/** @type {string} */ name) => join(secure.folder, name);
+  const balancerPort = () => secure.port + 15;
+
+  before(async () => {
+    for (const words of [["create-ca"], ["create-node", "127.0.0.1", "localhost", "--out=node"]]) {
+      const env = { PATH: process.env.PATH };
+      execFileSync(setting("PROGRAM"), ["cert", ...words], { cwd: secure.folder, env });
+    }
+    await secure.start(3, () => [
+      ...manualBlock(secure, "properties", balancerPort()).split("\n"),
+      `tls_dir = ${own("node")}`,
+      "lake_worker = false",
+    ]);
+    await secure.sql("SET PASSWORD FOR root = PASSWORD('secret')");
+    secure.password = "secret";
+  });
+  after(() => secure.stop());
+
+  /**
+   * Logs in at an address, kills the leader, and changes something on the same page.
+   * @param {Tab} tab
+   * @param {number} leader
+   * @param {string} database
+   */
+  async function outlives(tab, leader, database) {
+    await tab.go("cluster");
+    await tab.logIn("root", secure.password);
+    await tab.sees("3 of 3");
+    secure.kill(leader);
+    try {
+      await tab.sees("2 of 3");
+      await eventually(() => secure.sql("CREATE DATABASE IF NOT EXISTS lake.elected"));
+      await tab.go("lake", "lake");
+      await tab.press("New database");
+      await tab.answer({ Name: database }, "Create database", "The database was created");
+      await tab.sees(database, tab.card("Databases"));
+      assert((await secure.sql("SHOW DATABASES FROM lake")).flat().includes(database));
+    } finally {
+      await tab.page.context().close();
+      await secure.restart(leader);
+    }
+  }
+
+  test("a page from a frontend with TLS goes on at another one, and never without TLS", async () => {
+    const leader = await eventually(() => secure.leader());
+    const tab = await Tab.open(browser, secure.urls[leader].replace("http:", "https:"));
+    const origins = new Set();
+    tab.page.on("request", (sent) => {
+      if (sent.method() === "POST") origins.add(new URL(sent.url()).origin);
+    });
+    const encrypted = secure.urls.map((url) => `https://${new URL(url).host}`);
+    await outlives(tab, leader, "encrypted");
+    assert(origins.size > 1, "the page has called another frontend");
+    for (const origin of origins) assert(encrypted.includes(origin), origin);
+    tab.assertQuiet(/Failed to load resource: net::ERR_/);
+  });
+
+  test("a load balancer spreads one login over all frontends, and hides the loss of one", async () => {
+    const hosts = secure.urls.map((url) => new URL(url).host);
+    const servers = hosts.map((host) => `server ${host};`);
+    const conf = manualBlock(secure, "nginx", balancerPort())
+      .replace(servers[0], servers.join(" "))
+      .replaceAll("proxy_pass http://", "proxy_pass https://")
+      .replace(/(?<=proxy_ssl_trusted_certificate ).*;/, `${own("certs/ca.crt")};`)
+      .replace(" http2;", ` http2; access_log ${own("nginx.log")} upstreams;`);
+    startNginx(secure, `log_format upstreams '$request_method $status $upstream_addr';\n${conf}`);
+    const tab = await Tab.open(browser, `https://localhost:${balancerPort()}/quorate/`);
+    const probe = `https://127.0.0.1:${balancerPort()}/quorate/livez`;
+    await eventually(async () => assert((await tab.page.request.get(probe)).ok()));
+
+    await outlives(tab, await eventually(() => secure.leader()), "balanced");
+    const answered = readFileSync(own("nginx.log"), "utf8").split("\n");
+    for (const host of hosts) assert(answered.includes(`POST 200 ${host}`), host);
+    tab.assertQuiet(/status of 502/);
+  });
 });

@@ -24,7 +24,7 @@ export async function triesRules(cluster, tab) {
   await tab.press("Add a rule");
   await type({ Catalog: "lake", Database: "books", "Name of the binding": "owner" });
   await type({ Condition: "after == null || after.properties['absent'] == 'x'" });
-  await tab.sees("in a dry run on lake.books.", plan);
+  await tab.sees("in a dry run on lake.books.", tab.dialog);
   assert(await tab.dialog.getByRole("button", { name: "Add rule" }).isDisabled());
   await choose("rule.required-properties");
   await tab.sees("the property owner is required", plan);

@@ -91,6 +91,7 @@ test("a call shows its result or its error, its row, and the figures of all fron
   await tab.call({ show: "aida", seat: "7", guest: "ann" }, '"guest": "ann"');
   await tab.call({ guest: "bob" }, "seat 7 is taken");
   await tab.sees(/^DUPLICATE$/, tab.card("Answer"));
+  tab.assertQuiet(/status of 409/);
   await tab.showsFigure("Calls", "2");
 
   for (const index of [1, 2])
@@ -136,7 +137,7 @@ test("rows come in pages, and a filter on the key leads to any of them", async (
 
 test("a query's result and a table's rows stay current, and a hidden tab has no stream", async () => {
   const streams = new Set();
-  tab.page.on("request", (sent) => sent.url().includes("/watch?") && streams.add(sent));
+  tab.page.on("request", (sent) => sent.url().includes("/watch.json") && streams.add(sent));
   tab.page.on("requestfailed", (sent) => streams.delete(sent));
   const reserve = (/** @type {number} */ seat) =>
     callAt(1, "reserve", { show: "fidelio", seat, guest: `guest ${seat}` });
@@ -203,7 +204,7 @@ test("structs, options and wide integers arrive whole, and hostile text stays te
   await openCall("notify");
   await tab.sees(HOSTILE_DOC);
   const bodyOf = async (/** @type {Record<string, string>} */ values) => {
-    const sent = tab.page.waitForRequest("**/call?*");
+    const sent = tab.page.waitForRequest("**/seats/notify");
     await tab.call(values, /^null$/);
     return (await sent).postData();
   };
@@ -212,7 +213,7 @@ test("structs, options and wide integers arrive whole, and hostile text stays te
   assert.equal(await tab.page.locator("main img").count(), 0);
 });
 
-test("a full disk is told at once, and a command that frees space still runs", async () => {
+test("a full disk is told by its name, and a command that frees space still runs", async () => {
   const setLimit = (/** @type {number} */ bytes) =>
     cluster.sql(`ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '${bytes}')`);
   const allAnswer = (/** @type {number | undefined} */ code) =>
@@ -225,17 +226,20 @@ test("a full disk is told at once, and a command that frees space still runs", a
 
   await openCall("reserve");
   await tab.call({ show: "aida", seat: "99", guest: "ann" }, "nearly full");
-  assert.doesNotMatch(await tab.card("Answer").innerText(), /attempts/);
+  await tab.sees(/^DISK_FULL$/, tab.card("Answer"));
   await openCall("clear");
   await tab.call({ show: "carmen" }, "Status 200");
 
   await setLimit(2 ** 20);
   await allAnswer(undefined);
+  tab.assertQuiet(/status of 503/);
 });
 
 test("a user sees and calls a module only with USE MODULE, and the audit log has it", async () => {
   await cluster.sql("CREATE USER clerk IDENTIFIED BY 'c'");
   const clerk = await Tab.open(browser, cluster.urls[1]);
+  await clerk.go("module", "seats", "calls", "taken");
+  await clerk.call({ show: "aida" }, "[1, 2, 7, 8]");
   await clerk.go();
   await clerk.press("Log out");
   await clerk.logIn("clerk", "c");
@@ -244,15 +248,18 @@ test("a user sees and calls a module only with USE MODULE, and the audit log has
   const routes = `${cluster.urls[1]}api/v1/console`;
   const described = await fetch(`${routes}/description?module=seats`, { headers });
   assert.equal((await described.json()).code, 5203);
-  const called = await fetch(`${routes}/call?module=seats&call=taken`, { method: "POST", headers });
-  assert.equal((await called.json()).status, 403);
+  const called = await fetch(`${routes}/modules/seats/taken`, { method: "POST", headers });
+  assert.equal(called.status, 403);
 
   await tab.go("access", "users", "clerk");
   await tab.press("Grant a privilege");
   await tab.answer({ Module: "seats" }, "Grant", "The privilege was granted");
   await clerk.card("Active").getByRole("link", { name: "seats" }).click();
   await clerk.card("Calls").getByRole("link", { name: "taken" }).click();
+  // The client of root's session, which had no token, must not serve the next user.
+  const sent = clerk.page.waitForRequest("**/seats/taken");
   await clerk.call({ show: "aida" }, "[1, 2, 7, 8]");
+  assert.match((await sent).headers().authorization, /^Bearer /);
   await clerk.go("module", "seats", "tables", "seats", "shows");
   await clerk.sees("The table has no row that you may see.");
   await clerk.go("module", "seats", "tables", "seats", "seats");
@@ -266,24 +273,6 @@ test("a user sees and calls a module only with USE MODULE, and the audit log has
   });
 });
 
-test("a key that may be forgotten is replaced only if no attempt can have run", async () => {
-  const lost = { code: 1105, message: "the outcome is unknown" };
-  const expired = { ...lost, horizon: 1000 };
-  const failures = [expired, lost, expired];
-  const keys = /** @type {string[]} */ ([]);
-  const fail = async (/** @type {import("playwright-core").Route} */ route) => {
-    keys.push(route.request().headers()["idempotency-key"]);
-    await route.fulfill({ json: { status: 500, body: JSON.stringify(failures.shift()) } });
-  };
-
-  await openCall("reserve");
-  await tab.page.route("**/call?*", fail, { times: failures.length });
-  await tab.call({ show: "otello", seat: "1", guest: "ida" }, "may have taken effect");
-  await tab.sees(/3 attempts/, tab.card("Answer"));
-  assert.match(keys.join(), /^quorate-\d{10}-\w+,(quorate-4600-\w+),\1$/);
-  await tab.go("module", "seats");
-});
-
 test("the form follows a swap, and keeps what was typed", async () => {
   await cluster.sql(`INSTALL MODULE FROM '${moduleFile("seats@2.0.0")}'`);
   await openCall("reserve");
@@ -291,6 +280,7 @@ test("the form follows a swap, and keeps what was typed", async () => {
   const other = await Tab.open(browser, cluster.urls[2]);
   await other.go("modules");
   await other.press("Activate…", other.row("seats@2.0.0"));
+  await other.card("Loss").getByRole("checkbox").check();
   await other.sees("FROM 'seats@1.0.0' BREAKING", other.dialog);
   assert.doesNotMatch(await other.dialog.innerText(), /ACTIVATES|From module/);
   await other.answer({}, "Activate", "seats@2.0.0 is active");
@@ -319,14 +309,13 @@ test("a command runs once although its frontend, the leader, dies before it answ
     cluster.kill(leader);
     await route.abort();
   };
-  await tab.page.route("**/call?*", loseAnswer, { times: 1 });
+  await tab.page.route("**/seats/reserve", loseAnswer, { times: 1 });
   await tab.call({ show: "norma", seat: "3", guest: "zoe" }, '"guest": "zoe"');
-  await tab.sees(/\d attempts/, tab.card("Answer"));
   await tab.sees(`Calls that 2 frontends got since their starts. Not counted: ${address}.`);
   await tab.call({}, "seat 3 is taken");
   await openTable("seats");
   await tab.type("Filter by show", "norma");
   await tab.sees("zoe", tab.row("norma"));
   await tab.page.goto("about:blank");
-  tab.assertQuiet(/Failed to load resource: net::ERR_/);
+  tab.assertQuiet(/Failed to load resource: net::ERR_|status of (409|503)/);
 });

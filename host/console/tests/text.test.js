@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes, csv, difference } from "../web/core/format.js";
+import { csv } from "../web/core/csv.js";
+import { bytes, difference } from "../web/core/format.js";
 import * as sql from "../web/core/sql.js";
 import { actionOf, summary } from "../web/pages/changes/reading.js";
 import { problems } from "../web/pages/cluster/problems.js";
@@ -49,28 +50,12 @@ test("a grant is revoked from its grantee, whatever the names contain", () => {
   );
 });
 
-test("only statements that change nothing but their session are repeated", () => {
-  for (const one of ["USE a", "set catalog a", "SET ROLE a", "SET @a = 'GLOBAL'"])
-    assert(sql.isSetting(one), one);
-  for (const one of [
-    "SET PASSWORD = 'a'",
-    "SET DEFAULT ROLE a TO b",
-    "SET a = 1, @@global.b = 2",
-    "SET /*! GLOBAL */ a = 1",
-    "SETTLE",
-    "SELECT 1",
-  ]) {
-    assert(!sql.isSetting(one), one);
-  }
-});
-
-test("a transaction and locks are repeated until they end", () => {
-  const after = (/** @type {string} */ script) =>
-    sql.statements(script).reduce(sql.settingsAfter, /** @type {string[]} */ ([]));
-  assert.deepEqual(after("begin; SET module = 'a'; SELECT 1"), ["begin", "SET module = 'a'"]);
-  assert.deepEqual(after("BEGIN; ROLLBACK MODULE; COMMIT AND CHAIN"), ["BEGIN"]);
-  assert.deepEqual(after("START TRANSACTION; LOCK TABLES t READ; COMMIT"), ["LOCK TABLES t READ"]);
-  assert.deepEqual(after("LOCK TABLES t READ; USE a; UNLOCK TABLES"), ["USE a"]);
+test("each role of a grant has a statement that revokes it alone", () => {
+  const grants = sql.singleGrants("GRANT 'a', 'b' TO 'ada'@'%'");
+  assert.deepEqual(
+    grants.map((grant) => sql.granted(grant).revoke),
+    ["REVOKE 'a' FROM 'ada'@'%'", "REVOKE 'b' FROM 'ada'@'%'"],
+  );
 });
 
 test("statements that take something away are recognised", () => {
@@ -78,7 +63,7 @@ test("statements that take something away are recognised", () => {
     "/* a */ drop table a",
     "ALTER TABLE a DROP COLUMN b",
     "ERASE TABLE a",
-    "--it's old\nDROP TABLE a",
+    "-- it's old\nDROP TABLE a",
     "/*!40101 DROP TABLE a */",
     "/*!99999 SHOW */ DROP TABLE a",
     "RESUME RESTORE 1",
@@ -94,7 +79,8 @@ test("statements that take something away are recognised", () => {
 });
 
 test("a comment ends where the server ends it", () => {
-  assert.deepEqual(sql.statements("--SELECT 1; DROP TABLE a\nSELECT 2"), ["SELECT 2"]);
+  assert.deepEqual(sql.statements("-- SELECT 1; DROP TABLE a\nSELECT 2;--"), ["SELECT 2"]);
+  assert.deepEqual(sql.statements("SELECT 5--1; SELECT 2"), ["SELECT 5--1", "SELECT 2"]);
 });
 
 test("the history keeps no value that the server hides in its logs", () => {
@@ -117,15 +103,7 @@ test("no field of a CSV file starts a formula", () => {
     ['"\n-c', "1.5"],
     ["", "0"],
   ];
-  const lines = [
-    `"'=a","n"`,
-    `"'+1",-5`,
-    `"' @a",`,
-    `"a;'=b","'-1+1"`,
-    `"""\n'-c",1.5`,
-    `"",0`,
-    "",
-  ];
+  const lines = [`"'=a","n"`, `"'+1",-5`, `"' @a",`, `"a;=b","'-1+1"`, `"'""\n-c",1.5`, `"",0`, ""];
   assert.equal(csv(columns, rows), lines.join("\r\n"));
 });
 
@@ -219,6 +197,12 @@ test("only the snapshot of a compaction reads as one, and no appended row is hid
     "rewrote 9 rows into 2 files",
   ]);
   assert.deepEqual(read({ ...rows, "deleted-rows": 4 }), ["compaction", "+9 rows · −4 rows"]);
+});
+
+test("a stored append that has deleted rows reads as an overwrite", () => {
+  const action = (/** @type {number} */ deleted) =>
+    actionOf({ Action: "append", Details: JSON.stringify({ "deleted-rows": deleted }) });
+  assert.deepEqual([action(0), action(7)], ["append", "overwrite"]);
 });
 
 test("a restore names only the tags that its catalog version had at its time", () => {

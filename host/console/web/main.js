@@ -1,16 +1,16 @@
 // Starts the console, and draws what all pages have in common.
 
-import { setClock } from "./core/format.js";
-import { useLoad } from "./core/load.js";
+import { setClock, timeText } from "./core/format.js";
+import { LIVE_MS, outdated, Pinned, useLoad } from "./core/load.js";
 import { logOut, start } from "./core/login.js";
 import { useOffer } from "./core/offer.js";
-import { samples, watch } from "./core/pulse.js";
+import { samples, takeSample } from "./core/pulse.js";
 import { learnRights } from "./core/rights.js";
 import { link, route } from "./core/route.js";
 import { about, frontend, rows, session } from "./core/server.js";
 import { strings } from "./core/sql.js";
-import { watchTraffic } from "./core/traffic.js";
-import { html, render, useEffect, useRef, useShared } from "./core/view.js";
+import { trafficReader } from "./core/traffic.js";
+import { html, render, useEffect, useMemo, useRef, useShared } from "./core/view.js";
 import { changePassword } from "./pages/access/actions.js";
 import { Access } from "./pages/access.js";
 import { Cluster } from "./pages/cluster.js";
@@ -53,6 +53,17 @@ function Missing() {
 /** Returns false once the frontend has had no contact with a leader for some seconds. */
 const useHasLeader = () => useShared(samples).at(-1)?.values.get("quorate_leader_node") !== 0;
 
+/**
+ * Reads the metrics while the console is open. It shows nothing, and spares the shell its renderings.
+ * @param {{hasCalls: boolean}} props
+ */
+function Meters({ hasCalls }) {
+  const readTraffic = useMemo(trafficReader, [hasCalls]);
+  useLoad("pulse", takeSample, LIVE_MS);
+  useLoad(`${hasCalls}`, async (signal) => (hasCalls ? readTraffic(signal) : undefined), LIVE_MS);
+  return null;
+}
+
 function Connection() {
   const { address, answers } = useShared(frontend);
   const hasLeader = useHasLeader();
@@ -71,7 +82,12 @@ function Banners({ user, problem }) {
   const { address, answers } = useShared(frontend);
   const setPassword = button("Set a password", () => changePassword("root", "%", true), "small");
   const isStale = !useHasLeader() && answers;
-  return html`<div class="banners">
+  const times = useShared(outdated).map((view) => view.at);
+  const age =
+    times.length > 0 &&
+    `This page is out of date. Parts of it are from ${timeText(Math.min(...times))}.`;
+  return html`<div class="banners ${age ? "outdated" : ""}">
+    ${age && notice("warn", age)}
     ${problem && notice("info", problem)}
     ${isStale && notice("warn", "This frontend knows no leader. What you see may be out of date.")}
     ${!answers && notice("bad", `The frontend ${address} does not answer. The console keeps trying.`)}
@@ -121,13 +137,7 @@ function Shell() {
     },
     CLOCK_PAUSE_MS,
   );
-  // A failed load must not look like another user, for whom the editor drops its text and results.
-  const known = useRef("");
-  known.current = me.data ?? known.current;
-  const [user, isSettled] = [known.current, me.data !== undefined || Boolean(me.error)];
-  useEffect(() => (isSettled ? watch() : undefined), [isSettled]);
-  const hasCalls = isSettled && Boolean(offer?.modules.length);
-  useEffect(() => (hasCalls ? watchTraffic() : undefined), [hasCalls]);
+  const [user, isSettled] = [me.data ?? "", me.data !== undefined || Boolean(me.error)];
   useEffect(() => main.current?.scrollTo(0, 0), [name, rest[0]]);
   const Page = name === "module" ? Module : (pages.find(([id]) => id === name)?.[2] ?? Missing);
   return html`<div class="shell">
@@ -136,6 +146,7 @@ function Shell() {
       <a class="brand" href="#/"><img src="console/icon.svg" alt="" />Quorate</a>
       <nav aria-label="Pages">${offer && menuLinks(pages, offer, name, rest[0])}</nav>
       <${Connection} />
+      ${isSettled && html`<${Meters} hasCalls=${Boolean(offer?.modules.length)} />`}
       <div class="account">
         <a href=${link(["access", "you"])} title=${user}>${user}</a>
         <button type="button" class="plain" onClick=${switchTheme}
@@ -152,7 +163,9 @@ function Shell() {
 }
 
 function Console() {
-  return html`${useShared(session) ? html`<${Shell} />` : html`<${Login} />`}<${Overlays} />`;
+  // A dialog acts on what it has shown, so that must not change under the user's eyes.
+  return html`${useShared(session) ? html`<${Shell} />` : html`<${Login} />`}
+    <${Pinned.Provider} value=${true}><${Overlays} /><//>`;
 }
 
 async function begin() {

@@ -56,7 +56,13 @@ impl Services {
                 let place = order::scheduled_place(&view, Some(name.as_str()))?;
                 PlaceCommand::CancelScheduled.at(place)
             }
-            ModuleStatement::Deactivate(name) => about(ModuleCommand::Deactivate { name }),
+            ModuleStatement::Deactivate { name, from: None } => {
+                about(ModuleCommand::Deactivate { name })
+            }
+            ModuleStatement::Deactivate { name, from: Some(from) } => {
+                let expected = find(&view, &from)?.manifest.digest;
+                about(ModuleCommand::DeactivateVersion { name, expected })
+            }
             ModuleStatement::Retire(module) => {
                 about(ModuleCommand::Retire { digest: find(&view, &module)?.manifest.digest })
             }

@@ -108,7 +108,7 @@ pub fn of_lifecycle(statement: &ModuleStatement) -> &'static [OneOf] {
         | ModuleStatement::Rollback(_)
         | ModuleStatement::Cancel
         | ModuleStatement::CancelOf(_)
-        | ModuleStatement::Deactivate(_)
+        | ModuleStatement::Deactivate { .. }
         | ModuleStatement::Retire(_)
         | ModuleStatement::Purge(_)
         | ModuleStatement::Check { .. }

@@ -66,6 +66,9 @@ struct PastHealings {
     total: u64,
     /// The times of the recent ones, in microseconds since 1970.
     times_us: Vec<i64>,
+    /// Those of them at which the state was outvoted.
+    #[serde(default)]
+    outvoted_times_us: Vec<i64>,
 }
 
 /// The content of [`Note::Peers`]. State and identity have the same, but may be what is damaged.
@@ -82,7 +85,9 @@ impl PastHealings {
     fn read(meta_dir: &Path) -> Self {
         let mut past: Self = read_note(meta_dir, Note::Healings).unwrap_or_default();
         let now_us = wall_clock_us();
-        past.times_us.retain(|time_us| time_us.abs_diff(now_us) < DAY_US);
+        for times_us in [&mut past.times_us, &mut past.outvoted_times_us] {
+            times_us.retain(|time_us| time_us.abs_diff(now_us) < DAY_US);
+        }
         past
     }
 }
@@ -128,16 +133,20 @@ pub(super) fn plan_after(error: StartError, config: &Config) -> StartError {
 
 fn plan(part: DamagedPart, reason: String, config: &Config) -> StartError {
     let is_outvoted = part == DamagedPart::OutvotedState;
-    let healings_max = if is_outvoted { OUTVOTED_HEALINGS_MAX } else { HEALINGS_MAX };
-    let healings = PastHealings::read(&config.meta_dir).times_us.len();
+    let past = PastHealings::read(&config.meta_dir);
+    let (healings, healings_max, kind) = if is_outvoted && past.times_us.len() < HEALINGS_MAX {
+        (past.outvoted_times_us.len(), OUTVOTED_HEALINGS_MAX, " an outvoted state")
+    } else {
+        (past.times_us.len(), HEALINGS_MAX, "")
+    };
     let damage = FoundDamage { part, reason, join_nonce: rand::random() };
 
     let obstacle = if is_outvoted && config.module_engine != ModuleEngine::Native {
         "it runs with another module_engine to find such differences".to_owned()
     } else if healings >= healings_max {
         format!(
-            "it has healed {healings} times within a day. Check its disk, or replace it. To allow \
-             more healings, delete the file '{}' in meta_dir and start the frontend again",
+            "it has healed{kind} {healings} times within a day. Check its disk, or replace it. To \
+             allow more healings, delete the file '{}' in meta_dir and start the frontend again",
             Note::Healings.file()
         )
     } else if let Err(error) = write_note(&config.meta_dir, Note::Damage, &damage) {

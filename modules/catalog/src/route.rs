@@ -23,6 +23,7 @@ use crate::shared::model::Stamp;
 use crate::starrocks;
 
 mod batch;
+mod changes;
 mod check;
 mod choice;
 mod command;
@@ -63,6 +64,7 @@ pub fn apply(
         Command::Webhook(command) => iceberg::apply::webhooks::apply(context, store, *command),
         Command::Mending(step) => times::apply(context, store, *step),
         Command::Batch(batch) => batch::apply(context, store, *batch),
+        Command::Expect(condition) => condition.check(store).map(|()| Reply::done()),
         Command::Refused(refused) => {
             refused.apply(context, store);
             Ok(Reply::done())

@@ -32,8 +32,8 @@ pub enum ModuleStatement {
     /// `ACTIVATE MODULE 'name@version' [BESIDE] [FROM 'name@version' | FROM NONE] [FORCE | QUORUM]
     /// [AT LSN n | AFTER n SECONDS] [BREAKING 'token']`.
     Activate(ActivateModule),
-    /// `ROLLBACK MODULE ['name'] [FROM 'name@version'] [FORCE | QUORUM]`: activates the previous
-    /// module.
+    /// `ROLLBACK MODULE ['name'] [FROM 'name@version'] [TO 'name@version'] [FORCE | QUORUM]`:
+    /// activates the previous module.
     Rollback(RollbackModule),
     /// `EXPLAIN ACTIVATE MODULE ..`: shows what the activation would do.
     ExplainActivate(ActivateModule),
@@ -43,8 +43,14 @@ pub enum ModuleStatement {
     Cancel,
     /// `CANCEL MODULE ACTIVATION 'name'`: cancels the scheduled activation of this module.
     CancelOf(String),
-    /// `DEACTIVATE MODULE 'name'`: ends the service of a module beside the default one.
-    Deactivate(String),
+    /// `DEACTIVATE MODULE 'name' [FROM 'name@version']`: ends the service of a module beside the
+    /// default one.
+    Deactivate {
+        /// The name of the module.
+        name: String,
+        /// The version that must be active now; `None` allows any.
+        from: Option<ModuleVersion>,
+    },
     /// `RETIRE MODULE 'name@version'`: removes the module's file.
     Retire(ModuleVersion),
     /// `PURGE MODULE 'name'`: removes the rows of a module whose versions are all retired.
@@ -75,6 +81,8 @@ pub struct RollbackModule {
     pub name: Option<String>,
     /// The module that must be active now; `None` allows any.
     pub from: Option<ModuleFrom>,
+    /// The module that must be the previous one; `None` allows any.
+    pub to: Option<ModuleVersion>,
     /// The frontends that must have reported that they can run the previous module.
     pub gate: ModuleGate,
 }

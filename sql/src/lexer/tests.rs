@@ -42,7 +42,9 @@ fn too_many_tokens_are_refused() {
 fn comments_are_skipped() {
     assert_eq!(words("a -- b\nc # d\n/* e ' */f --\tg"), ["a", "c", "f"]);
     assert_eq!(words("--"), [""; 0]);
-    assert_eq!(words("a --b\n--c\n5--1"), ["a", "5"]);
+    assert_eq!(words("a --\nb --\r\nc --\u{1}x\nd --\u{a0}x"), ["a", "b", "c", "d"]);
+    assert_eq!(words("a --b\n5--1"), ["a", "-", "-", "b", "5", "-", "-", "1"]);
+    assert_eq!(words("5--- x\n1"), ["5", "-", "1"]);
     assert_eq!(words("5 - -1"), ["5", "-", "-", "1"]);
     assert_eq!(words("/*M!999999\\- sandbox */ a"), ["a"]);
 }

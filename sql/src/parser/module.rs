@@ -39,7 +39,10 @@ impl Parser<'_> {
                 self.expect("ACTIVATION")?;
                 self.module_name()?.map_or(ModuleStatement::Cancel, ModuleStatement::CancelOf)
             }
-            "DEACTIVATE" => ModuleStatement::Deactivate(self.bare_module_name()?),
+            "DEACTIVATE" => ModuleStatement::Deactivate {
+                name: self.bare_module_name()?,
+                from: self.optional("FROM", Self::module_version)?,
+            },
             "RETIRE" => ModuleStatement::Retire(self.module_version()?),
             _ => ModuleStatement::Purge(self.string("the name of a module")?),
         })
@@ -96,7 +99,8 @@ impl Parser<'_> {
 
     fn rollback_module(&mut self) -> Result<RollbackModule> {
         let name = self.module_name()?;
-        Ok(RollbackModule { name, from: self.module_from()?, gate: self.module_gate() })
+        let (from, to) = (self.module_from()?, self.optional("TO", Self::module_version)?);
+        Ok(RollbackModule { name, from, to, gate: self.module_gate() })
     }
 
     /// Parses the name of a module, if a string follows.

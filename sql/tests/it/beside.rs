@@ -18,7 +18,14 @@ fn statements_about_modules_can_name_one_beside() {
     let back = module("ROLLBACK MODULE 'lease' FROM 'lease@2' FORCE");
     assert!(matches!(back, ModuleStatement::Rollback(it) if it.name.as_deref() == Some("lease")));
     let name = || "lease".to_owned();
-    assert_eq!(module("deactivate module 'lease'"), ModuleStatement::Deactivate(name()));
+    assert_eq!(
+        module("deactivate module 'lease'"),
+        ModuleStatement::Deactivate { name: name(), from: None }
+    );
+    let stop = module("DEACTIVATE MODULE 'lease' FROM 'lease@2'");
+    assert!(
+        matches!(stop, ModuleStatement::Deactivate { from: Some(it), .. } if it.version == "2")
+    );
     assert_eq!(module("CANCEL MODULE ACTIVATION 'lease'"), ModuleStatement::CancelOf(name()));
     assert!(host_statement("DEACTIVATE MODULE").is_err());
 }

@@ -241,3 +241,12 @@ fn describe() {
         CatalogStatement::Describe(Describe { column: Some(_), .. })
     ));
 }
+
+#[test]
+fn a_stored_query_has_no_minus_signs_that_an_engine_takes_for_a_comment() {
+    let CatalogStatement::CreateView(view) = parse("CREATE VIEW v AS SELECT 5--1, 5--- x\n1, '--'")
+    else {
+        panic!("no view");
+    };
+    assert_eq!(view.query, "SELECT 5- -1, 5- -- x\n1, '--'");
+}

@@ -385,7 +385,7 @@ fn life_of_modules() {
     let (from, gate) = (Some(ModuleFrom::Module(version)), ModuleGate::Force);
     assert_eq!(
         module("explain rollback module from 'catalog@2.0.0' force"),
-        ModuleStatement::ExplainRollback(RollbackModule { name: None, from, gate })
+        ModuleStatement::ExplainRollback(RollbackModule { name: None, from, to: None, gate })
     );
 }
 

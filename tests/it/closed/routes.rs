@@ -37,8 +37,8 @@ http     POST  /api/v1/console/login        400  401  401  200
 http     POST  /api/v1/console/statement    400  401  401  e5203
 http     GET   /api/v1/console/modules      400  401  401  200
 http     GET   /api/v1/console/description  400  401  401  400
-http     POST  /api/v1/console/call         400  401  401  400
-http     POST  /api/v1/console/watch        400  401  401  400
+http     POST  /api/v1/console/modules/{module}/{call}        400  401  401  404
+http     GET   /api/v1/console/modules/{module}/openapi.json  400  401  401  404
 http     POST  /api/v1/console/module       400  401  401  e5203
 http     GET   /api/v1/console/metrics      400  401  401  200
 http     GET   /api/v1/console/table        400  401  401  400

@@ -42,7 +42,7 @@ impl Texts {
         match self.0.random_range(0..3) {
             0 => format!("/*{}*/", text.replace("*/", "* /")),
             1 => format!("#{}\n", text.replace('\n', "")),
-            _ => format!("--{}\n", text.replace('\n', "")),
+            _ => format!("-- {}\n", text.replace('\n', "")),
         }
     }
 }

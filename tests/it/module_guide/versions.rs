@@ -124,6 +124,9 @@ fn no_call_fails_and_no_task_changes_in_a_rename_a_conversion_an_index_and_a_rol
             publish(frontend, file).expect(code, &[said]);
         }
         clients_go_on();
+        let plan = frontend.mariadb().ok("EXPLAIN ROLLBACK MODULE 'tasks'");
+        let loss = plan.cell(("Property", "Loss"), "Value");
+        assert!(loss.is_some_and(|text| text.contains("row.note is gone")), "{}", plan.text);
         let asked = frontend.module(&["rollback", "tasks"]);
         let token = token_of(&asked).expect("the notes would get lost");
         asked.expect(1, &["row.note is gone", &format!("add --breaking {token}")]);

@@ -65,15 +65,6 @@ impl Client {
             Some(execute_request::Request::Statement(statement)) => is_repeatable(statement),
             _ => false,
         };
-        self.send_as(is_repeatable, request).await
-    }
-
-    /// Works as [`send`](Self::send), for a caller who knows whether a second run does harm.
-    pub async fn send_as(
-        &mut self,
-        is_repeatable: bool,
-        request: ExecuteRequest,
-    ) -> Result<ExecuteResponse, Status> {
         self.call(is_repeatable, move |grpc| execute_at(grpc, request.clone())).await
     }
 
@@ -144,7 +135,7 @@ impl DerefMut for Client {
     }
 }
 
-async fn execute_at(
+pub(super) async fn execute_at(
     mut grpc: GrpcClient,
     request: ExecuteRequest,
 ) -> Result<Response<ExecuteResponse>, Status> {

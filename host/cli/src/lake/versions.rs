@@ -365,6 +365,9 @@ pub struct Restore {
     /// Restore the whole catalog, and drop the tables that were created since
     #[arg(long, group = "reach", conflicts_with_all = ["table", "database"])]
     all: bool,
+    /// Fail if the restore would overwrite a change made after this version, from `--dry-run`
+    #[arg(long, value_name = "VERSION")]
+    if_version: Option<String>,
     /// Only list the changes; exit with 4 unless each change passes without a warning
     #[arg(long)]
     dry_run: bool,
@@ -392,7 +395,8 @@ pub async fn restore(arguments: Restore) -> Result<(), Exit> {
         *database = target.database(database, point).await?;
     }
     let parts: String = parts.iter().map(|part| format!(".{}", quote_ident(part))).collect();
-    let statement =
-        format!("RESTORE {kind} {}{parts} TO {}", target.catalog(), quote_string(point));
+    let (catalog, point) = (target.catalog(), quote_string(point));
+    let condition = Condition { if_version: arguments.if_version.clone() }.clause();
+    let statement = format!("RESTORE {kind} {catalog}{parts} TO {point}{condition}");
     target.change(&statement, *dry_run).await
 }

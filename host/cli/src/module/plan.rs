@@ -8,7 +8,7 @@ use crate::client::{Client, rows, too_old};
 use crate::table;
 
 /// The properties for programs. They repeat what the others say, so people do not get them.
-const FOR_PROGRAMS: [&str; 9] = [
+const FOR_PROGRAMS: [&str; 11] = [
     "FromModule",
     "ToModule",
     "ToName",
@@ -18,6 +18,8 @@ const FOR_PROGRAMS: [&str; 9] = [
     "VerdictCode",
     "ConvertsFirst",
     "LacksOnlyToken",
+    "Loss",
+    "PossibleLoss",
 ];
 
 /// The answer to `EXPLAIN ACTIVATE MODULE` or `EXPLAIN ROLLBACK MODULE`.

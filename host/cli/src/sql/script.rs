@@ -105,7 +105,7 @@ impl Script {
     /// Returns whether the next line ends in a remark that only an LF would end.
     pub fn ends_in_remark(&self, line: &str) -> bool {
         (line.contains('#') || line.contains("--")) && {
-            let text = format!("{}{line};", self.rest);
+            let text = format!("{}{line}\r;", self.rest);
             tokens(&text).is_ok_and(|all| all.last().is_none_or(|last| last.start + 1 < text.len()))
         }
     }
@@ -235,6 +235,7 @@ mod tests {
     fn statements_end_with_a_semicolon_or_a_backslash_and_g() {
         assert_eq!(cut(r"a; b\G c \g d\G;; e\Gf"), ["a", "b!", "c", "d!", "e!", "f"]);
         assert_eq!(cut("a\\G -- done"), ["a!"]);
+        assert_eq!(cut("SELECT 5--1; b"), ["SELECT 5--1", "b"]);
     }
 
     #[test]

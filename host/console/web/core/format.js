@@ -1,10 +1,10 @@
-// Writes numbers, times and results for people.
+// Writes numbers, times and results for people. The pages ask for all times in UTC, and say so.
 
-/** The cluster's local time, read as UTC, less the time of the browser, in milliseconds. */
+/** The cluster's time less the time of the browser, in milliseconds. */
 let clockOffset = 0;
 
 /**
- * Returns the milliseconds of a time of the cluster, such that UTC shows the same digits.
+ * Returns the milliseconds of a time of the cluster.
  * @param {string} time
  */
 export function millis(time) {
@@ -21,12 +21,26 @@ export function now() {
   return Date.now() + clockOffset;
 }
 
-/**
- * Returns a time on the scale of {@link millis} as the cluster writes it.
- * @param {number} time
- */
+/** @param {string} time as the cluster writes it, or empty */
+export const zoned = (time) => time && `${time} UTC`;
+
+/** @param {number} time on the scale of {@link millis} */
 export function timeText(time) {
-  return new Date(time).toISOString().slice(0, 19).replace("T", " ");
+  return zoned(new Date(time).toISOString().slice(0, 19).replace("T", " "));
+}
+
+/**
+ * Returns a typed tag, catalog version or time as statements take it. Refuses a time without a zone.
+ * @param {string} typed
+ */
+export function pointInTime(typed) {
+  const time = typed.match(
+    /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:[\d.]+)?)? *(UTC|Z|[+-]\d\d:\d\d)?$/i,
+  );
+  if (!time) return typed;
+  const [, day, minute = "00:00", second = ":00", zone] = time;
+  if (!zone) throw new Error(`The time needs its zone, as in ${typed} UTC or ${typed} +01:00.`);
+  return `${day}T${minute}${second}${zone.replace(/UTC|Z/i, "Z")}`;
 }
 
 /** @param {number} seconds */
@@ -88,28 +102,6 @@ export function bytes(value) {
   const power = Math.min(Math.floor(Math.log2(Math.max(Number(value), 1)) / 10), units.length - 1);
   const scaled = Number(value) / 1024 ** power;
   return `${scaled.toFixed(power > 0 && scaled < 100 ? 1 : 0)} ${units[power]}`;
-}
-
-/**
- * Returns a result by RFC 4180. An apostrophe precedes each text that a spreadsheet would take for
- * a formula, also after a `;`, a tab or a line break, at which some spreadsheets split a line.
- * @param {{name: string, numeric: boolean}[]} columns
- * @param {(string | null)[][]} rows
- */
-export function csv(columns, rows) {
-  const quoted = (/** @type {string} */ value) => {
-    const safe = value.replace(/(^|[;\t\r\n])(?=[ "]*[=+\-@＝＋－＠])|^(?=[\t\r])/g, "$1'");
-    return `"${safe.replaceAll('"', '""')}"`;
-  };
-  const field = (/** @type {string | null} */ value, /** @type {number} */ at) => {
-    if (value === null) return "";
-    return columns[at].numeric && /^-?\d+(\.\d+)?$/.test(value) ? value : quoted(value);
-  };
-  const lines = [
-    columns.map((column) => quoted(column.name)),
-    ...rows.map((row) => row.map(field)),
-  ];
-  return lines.map((line) => `${line.join(",")}\r\n`).join("");
 }
 
 /**

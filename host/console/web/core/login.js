@@ -9,6 +9,16 @@ const OTHER_TABS_MS = 150;
 const RENEWAL_PAUSE_MS = 5000;
 /** Time before its end from which such a token is renewed. */
 const RENEWAL_LEAD_MS = 60_000;
+/** Time limit of each request, in which the frontend may have to ask a provider. */
+const REQUEST_MS = 60_000;
+
+/**
+ * Makes a call without the token of the session.
+ * @param {string} path
+ * @param {import("./server.js").Call} [options]
+ */
+const callAnonymously = (path, options) =>
+  call(path, { authorization: "", signal: AbortSignal.timeout(REQUEST_MS), ...options });
 
 /** Reaches the other tabs of this origin, and no other site. */
 const tabs = new BroadcastChannel("quorate");
@@ -22,7 +32,7 @@ tabs.onmessage = ({ data }) => {
 
 /** Learns about the cluster, and finds the session with which the page begins. */
 export async function start() {
-  const found = await call("console", { authorization: "" });
+  const found = await callAnonymously("console");
   const query = new URLSearchParams(location.search);
   if (query.has("state")) {
     await finish(query).catch((error) => ending.set(reason(error)));
@@ -52,7 +62,11 @@ export function basic(user, password) {
  */
 export async function logIn(user, password) {
   const authorization = user ? basic(user, password) : `Bearer ${password}`;
-  const { token } = await call("console/login", { body: {}, authorization, repeatable: true });
+  const { token } = await callAnonymously("console/login", {
+    body: {},
+    authorization,
+    repeatable: true,
+  });
   await learnIfOpen();
   ending.set("");
   session.set({ token });
@@ -60,7 +74,7 @@ export async function logIn(user, password) {
 
 /** Asks whether root still has no password. */
 export async function learnIfOpen() {
-  const { open } = await call("console", { authorization: "" });
+  const { open } = await callAnonymously("console");
   if (about.value) about.set({ ...about.value, open });
 }
 
@@ -72,7 +86,7 @@ export function logOut() {
 
 /** @returns {Promise<{name: string, label: string}[]>} */
 export async function providers() {
-  return (await call("providers", { authorization: "" })).providers;
+  return (await callAnonymously("providers")).providers;
 }
 
 /**
@@ -80,8 +94,8 @@ export async function providers() {
  * @param {string} provider
  */
 export async function begin(provider) {
-  const options = { body: { provider }, authorization: "", repeatable: true };
-  const { url, ...flow } = await call("providers/begin", options);
+  const options = { body: { provider }, repeatable: true };
+  const { url, ...flow } = await callAnonymously("providers/begin", options);
   if (!/^https?:\/\//i.test(url)) throw new Error("The provider has no address of the web.");
   remember("sessionStorage", "flow", { ...flow, provider, view: location.hash });
   location.assign(url);
@@ -108,7 +122,7 @@ async function finish(query) {
     throw new Error(`The provider says: ${query.get("error_description") ?? query.get("error")}`);
   }
   const body = { provider: flow.provider, code: query.get("code"), verifier: flow.verifier };
-  take(flow.provider, await call("providers/finish", { body, authorization: "" }));
+  take(flow.provider, await callAnonymously("providers/finish", { body }));
 }
 
 /**
@@ -129,7 +143,7 @@ async function renew() {
     const { provider, token } = used.renewal;
     try {
       const body = { provider, refresh_token: token };
-      const answer = await call("providers/renew", { body, authorization: "" });
+      const answer = await callAnonymously("providers/renew", { body });
       if (session.value === used) take(provider, answer, token);
     } catch (error) {
       // A provider that is away may come back. One that has refused is not asked again.

@@ -1,8 +1,8 @@
 // Learns what the active modules offer, and follows their swaps.
 
-import { edits, LIVE_MS, repeat } from "./load.js";
+import { LIVE_MS, useLoad } from "./load.js";
 import { call, reason } from "./server.js";
-import { useEffect, useShared, useState } from "./view.js";
+import { useRef } from "./view.js";
 
 /**
  * The form of a value in JSON.
@@ -29,6 +29,7 @@ import { useEffect, useShared, useState } from "./view.js";
  * @typedef {object} TableColumn
  * @property {string} name
  * @property {boolean} is_integer
+ * @property {boolean} is_bytes
  * @property {boolean} is_constrainable
  * @property {string | null} key_type its type in Rust, if it is a part of a service's key
  *
@@ -42,7 +43,6 @@ import { useEffect, useShared, useState } from "./view.js";
  * @property {string} version
  * @property {boolean} is_beside
  * @property {string} doc
- * @property {boolean} has_idempotency_keys
  * @property {ModuleTable[]} tables
  * @property {ServiceCall[]} calls
  * @property {NamedType[]} types
@@ -91,22 +91,22 @@ async function load(last, signal) {
 const fingerprint = ({ modules, hasCatalog, problem }) =>
   JSON.stringify([modules.map((module) => module.digest), hasCatalog, problem]);
 
-/** Returns the offer once the frontend has answered or failed. It changes only with its content. */
+/**
+ * Returns the offer once the frontend has answered or failed. It changes only with its content.
+ * @returns {Offer | undefined}
+ */
 export function useOffer() {
-  const [offer, setOffer] = useState(/** @type {Offer | undefined} */ (undefined));
-  const edit = useShared(edits);
-  useEffect(() => {
-    let last = offer;
-    return repeat(async (signal) => {
-      // A lost frontend must not take the menu away, so an error counts only at the beginning.
-      const next = await load(last, signal).catch((error) => {
-        const problem = `The active modules are unknown. ${reason(error)}`;
-        return last ?? { modules: [], hasCatalog: false, problem };
-      });
-      if (signal.aborted || (last && fingerprint(last) === fingerprint(next))) return;
-      last = next;
-      setOffer(next);
-    }, LIVE_MS);
-  }, [edit]);
-  return offer;
+  const known = useRef(/** @type {Offer | undefined} */ (undefined));
+  const renew = async (/** @type {AbortSignal} */ signal) => {
+    const next = await load(known.current, signal);
+    if (!known.current || fingerprint(known.current) !== fingerprint(next)) known.current = next;
+    return known.current;
+  };
+  const { data, error } = useLoad("offer", renew, LIVE_MS);
+  if (data || !error) return data;
+  return {
+    modules: [],
+    hasCatalog: false,
+    problem: `The active modules are unknown. ${reason(error)}`,
+  };
 }

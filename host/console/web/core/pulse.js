@@ -1,7 +1,6 @@
 // Reads the metrics of the frontend while the console is open. Frontends keep no history of them.
 
 import { now } from "./format.js";
-import { LIVE_MS, repeat } from "./load.js";
 import { callForText, frontend } from "./server.js";
 import { Shared } from "./view.js";
 
@@ -9,8 +8,6 @@ import { Shared } from "./view.js";
 const SAMPLES_MAX = 300;
 /** The number of elections that are kept. */
 const ELECTIONS_MAX = 10;
-/** Time after which a frontend counts as lost, in milliseconds. */
-const TIMEOUT_MS = 10_000;
 
 /** @typedef {{time: number, address: string, values: Map<string, number>}} Sample */
 /** @typedef {{time: number, term: number, leader: number, isFirst: boolean}} Election */
@@ -26,9 +23,12 @@ function parse(text) {
   return new Map(wanted.map(([, name, value]) => [name, Number(value)]));
 }
 
-async function sample() {
+/**
+ * Takes a sample, and returns it.
+ * @param {AbortSignal} signal
+ */
+export async function takeSample(signal) {
   const { address } = frontend.value;
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
   const values = parse(await callForText("console/metrics", { signal, repeatable: false }));
   const time = now();
   samples.set([...samples.value.slice(1 - SAMPLES_MAX), { time, address, values }]);
@@ -38,9 +38,5 @@ async function sample() {
     const seen = { time, term, leader, isFirst: !last };
     elections.set([seen, ...elections.value].slice(0, ELECTIONS_MAX));
   }
-}
-
-/** Begins to take samples. Returns a function that ends it. The shell shows a lost frontend. */
-export function watch() {
-  return repeat(() => sample().catch(() => {}), LIVE_MS);
+  return values;
 }

@@ -54,3 +54,7 @@ export function may(privileges, names = []) {
   };
   return grants?.some(fits) ?? true;
 }
+
+/** Returns false if the user can grant no privilege at all. */
+export const mayGrantAny = () =>
+  may("GRANT") || grants?.some((row) => row.IS_GRANTABLE === "YES" || ADMINS.includes(row.GRANTEE));

@@ -12,6 +12,8 @@ const [DENIED, POSITION_GONE] = [5203, 1789];
 const UNKNOWN_DATABASE = 1049;
 /** The error for what the catalog does not do. */
 const UNSUPPORTED = 1235;
+/** The pages show times in UTC, in which no hour comes twice, whatever zone the cluster has. */
+const IN_UTC = "SET time_zone = 'UTC'";
 /** The statuses by which a proxy says that it got no answer from the frontend. */
 const UNANSWERED = [502, 504];
 
@@ -32,8 +34,13 @@ const UNANSWERED = [502, 504];
  * @property {{name: string, numeric: boolean}[]} columns
  * @property {(string | null)[][]} rows
  * @property {string[]} warnings
+ * @property {number[]} [warning_codes]
  * @property {number} [affected]
  * @property {string | null} position
+ *
+ * @typedef {object} Carried a session on the server, of which the page has the only copy
+ * @property {string} state empty for a new session
+ * @property {string[]} in_force
  *
  * @typedef {Record<string, string>} Row NULL is the empty text
  */
@@ -80,7 +87,7 @@ export const reason = (error) => (error instanceof Error ? error.message : Strin
  * @param {string} address
  * @param {string} path
  */
-function url(address, path) {
+export function url(address, path) {
   const base = address === location.host ? "" : `${location.protocol}//${address}/`;
   return `${base}api/v1/${path}`;
 }
@@ -149,8 +156,7 @@ async function replace(lost) {
 
 /**
  * @typedef {object} Call
- * @property {object | Blob | string} [body] makes the call a POST. A string is JSON already
- * @property {string} [idempotencyKey]
+ * @property {object | Blob} [body] makes the call a POST
  * @property {string} [authorization] replaces the token of the session
  * @property {boolean} [repeatable] false if the call may change something
  * @property {AbortSignal} [signal]
@@ -170,9 +176,7 @@ export async function callForBytes(path, options = {}) {
   if (authorization) headers.set("Authorization", authorization);
   const isFile = body instanceof Blob;
   if (body) headers.set("Content-Type", isFile ? "application/wasm" : "application/json");
-  if (options.idempotencyKey) headers.set("Idempotency-Key", options.idempotencyKey);
-  const isEncoded = isFile || typeof body === "string";
-  const sent = body ? { method: "POST", body: isEncoded ? body : JSON.stringify(body) } : {};
+  const sent = body ? { method: "POST", body: isFile ? body : JSON.stringify(body) } : {};
   let status = 0;
   let bytes = new Uint8Array();
   try {
@@ -229,46 +233,20 @@ export async function call(path, options) {
 }
 
 /**
- * Returns the body of a stream of events from the frontend in use. The page's other calls notice a
- * lost frontend and an ended session.
- * @param {string} path
- * @param {string} body in JSON
- * @param {AbortSignal} signal
- */
-export async function openStream(path, body, signal) {
-  const headers = new Headers({ "Content-Type": "application/json" });
-  if (session.value?.token) headers.set("Authorization", `Bearer ${session.value.token}`);
-  const target = url(frontend.value.address, path);
-  const answer = await fetch(target, {
-    method: "POST",
-    headers,
-    body,
-    credentials: "omit",
-    signal,
-  });
-  const isStream = answer.headers.get("Content-Type")?.startsWith("text/event-stream");
-  if (isStream && answer.body) return answer.body;
-  if (UNANSWERED.includes(answer.status)) throw new Error(`HTTP ${answer.status}`);
-  const { error, code } = await answer.json().catch(() => ({}));
-  throw new Refusal(error ?? `HTTP ${answer.status}`, code ?? answer.status);
-}
-
-/**
  * Runs a statement. It is not sent twice unless it is `repeatable`.
  * @param {string} statement
- * @param {{settings?: string[]} & Omit<Call, "body">} [options]
+ * @param {{settings?: string[], carried?: Shared<Carried>} & Omit<Call, "body">} [options]
  * @returns {Promise<Result>}
  */
-export async function run(statement, { settings = [], ...options } = {}) {
-  const body = { statement, settings, position: position || undefined };
-  try {
-    const result = await call("console/statement", { body, ...options });
-    notePosition(result.position);
-    return result;
-  } catch (error) {
-    if (error instanceof Refusal && error.code === POSITION_GONE) position = "";
-    throw error;
-  }
+export async function run(statement, { settings = [], carried, ...options } = {}) {
+  const state = carried?.value.state;
+  const body = { statement, settings, session: state, position: position || undefined };
+  const answer = JSON.parse(await callForText("console/statement", { body, ...options }));
+  if (answer.session) carried?.set(answer.session);
+  notePosition(answer.position);
+  if (answer.code === POSITION_GONE) position = "";
+  if (answer.error) throw new Refusal(answer.error, answer.code);
+  return answer;
 }
 
 /**
@@ -303,7 +281,8 @@ export function objects({ columns, rows }) {
  * @param {string} statement
  * @param {AbortSignal} [signal]
  */
-export const read = (statement, signal) => run(statement, { repeatable: true, signal });
+export const read = (statement, signal) =>
+  run(statement, { settings: [IN_UTC], repeatable: true, signal });
 
 /**
  * Works as {@link read}, and returns each row as an object.
@@ -318,6 +297,6 @@ export const rows = async (statement, signal) => objects(await read(statement, s
  * @param {AbortSignal} signal
  */
 export async function allRows(query, signal) {
-  const settings = [`SET sql_select_limit = ${2n ** 64n - 1n}`];
+  const settings = [IN_UTC, `SET sql_select_limit = ${2n ** 64n - 1n}`];
   return objects(await run(query, { settings, repeatable: true, signal }));
 }

@@ -50,7 +50,7 @@ export function properties(values) {
 
 const TOKEN = new RegExp(
   [
-    /(?<comment>(?:--|#)[^\n]*|\/\*.*?(?:\*\/|$))/,
+    /(?<comment>(?:--(?=[\p{White_Space}\p{Cc}]|$)|#)[^\n]*|\/\*.*?(?:\*\/|$))/u,
     /(?<string>'(?:[^'\\]+|\\.|'')*'?|"(?:[^"\\]+|\\.|"")*"?)/,
     /(?<name>`(?:[^`]+|``)*`?)/,
     /(?<number>\d+(?:\.\d+)?\b)/,
@@ -145,8 +145,23 @@ export function granted(grant) {
   const what = joined(all.slice(1, to)).trim();
   const whom = joined(all.slice(to + 1)).trim();
   const grantee = whom.replace(/ WITH GRANT OPTION$/, "");
-  return { what, passes: grantee !== whom, revoke: `REVOKE ${what} FROM ${grantee}` };
+  const role = what.startsWith("'") ? strings(what)[0] : undefined;
+  return { what, role, passes: grantee !== whom, revoke: `REVOKE ${what} FROM ${grantee}` };
 }
+
+/**
+ * Returns a grant for each role in a row of SHOW GRANTS, or else that row's grant.
+ * @param {string} grant
+ */
+export function singleGrants(grant) {
+  const { what, role } = granted(grant);
+  if (role === undefined) return [grant];
+  return strings(what).map((one) => grant.replace(what, () => text(one)));
+}
+
+/** @param {Token} token a word, or a name in backticks */
+export const nameIn = ({ kind, text }) =>
+  kind === "name" ? text.slice(1, -1).replaceAll("``", "`") : text;
 
 /**
  * Returns the parts of the name after the first FROM of a query.
@@ -158,8 +173,7 @@ export function selectedFrom(statement) {
   if (from < 0 || !/^(SELECT|WITH)$/i.test(all[0].text)) return [];
   const parts = [];
   for (let at = from + 1; ["word", "name"].includes(all[at]?.kind); at += 2) {
-    const part = all[at].text;
-    parts.push(all[at].kind === "name" ? part.slice(1, -1).replaceAll("``", "`") : part);
+    parts.push(nameIn(all[at]));
     if (all[at + 1]?.text !== ".") break;
   }
   return parts;
@@ -179,39 +193,6 @@ function wordsOf(statement) {
   });
   const words = run.filter((token) => token.kind === "word");
   return words.map((token) => token.text.toUpperCase()).join(" ");
-}
-
-/**
- * Returns whether a statement does nothing but change its session.
- * @param {string} statement
- */
-export function isSetting(statement) {
-  const line = wordsOf(statement);
-  return /^(USE|EXECUTE AS|SET(?! PASSWORD\b| DEFAULT ROLE\b|.*\b(GLOBAL|PERSIST)\b))\b/.test(line);
-}
-
-/** The statements that begin a transaction or take locks, each with those that end this. */
-const TRANSACTION_BOUNDS = [
-  {
-    first: /^(BEGIN|START TRANSACTION)\b/,
-    last: /^(COMMIT|ROLLBACK)\b(?!.*\b(TO|MODULE|AND CHAIN)\b)/,
-  },
-  { first: /^LOCK\b/, last: /^UNLOCK\b/ },
-];
-
-/**
- * Returns the statements that each new session repeats, after one more has succeeded. An open
- * transaction is among them, so that the server refuses what it could not roll back.
- * @param {string[]} settings
- * @param {string} statement
- */
-export function settingsAfter(settings, statement) {
-  const line = wordsOf(statement);
-  const bounds = TRANSACTION_BOUNDS.find(({ first, last }) => first.test(line) || last.test(line));
-  if (!bounds) return isSetting(statement) ? [...settings, statement] : settings;
-
-  const others = settings.filter((setting) => !bounds.first.test(wordsOf(setting)));
-  return bounds.first.test(line) ? [...others, statement] : others;
 }
 
 /**

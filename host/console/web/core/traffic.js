@@ -2,7 +2,6 @@
 
 import { joinFrontends, parseReading, ratesBetween } from "./call-counts.js";
 import { now } from "./format.js";
-import { LIVE_MS, repeat } from "./load.js";
 import { callForText, frontend, siblingReader, siblings } from "./server.js";
 import { Shared } from "./view.js";
 
@@ -10,8 +9,8 @@ import { Shared } from "./view.js";
 const POINTS_MAX = 300;
 /** The number of frontends that are asked, and whose last readings are kept. */
 const FRONTENDS_MAX = 16;
-/** Time limit for the metrics of one frontend, in milliseconds. */
-const TIMEOUT_MS = 4000;
+/** Time limit for the metrics of another frontend, in milliseconds. */
+const SIBLING_MS = 4000;
 
 /** @import { CallCounts, Reading } from "./call-counts.js" */
 
@@ -27,25 +26,27 @@ const TIMEOUT_MS = 4000;
 const NO_TRAFFIC = { counted: [], missing: [], totals: [], points: [] };
 export const traffic = new Shared(NO_TRAFFIC);
 
-/** Begins to read the counters. Returns a function that ends it. */
-export function watchTraffic() {
+/** Forgets all traffic, and returns a function that reads the counters once. */
+export function trafficReader() {
   const readSibling = siblingReader();
   /** @type {Map<number, Reading & {at: number}>} the last reading of each frontend, by its start */
   const latest = new Map();
 
-  const read = async (/** @type {string} */ address) => {
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const read = async (/** @type {string} */ address, /** @type {AbortSignal} */ signal) => {
     const text = await (address === frontend.value.address
       ? callForText("console/metrics", { signal, repeatable: false })
-      : readSibling(address, "console/metrics", signal));
+      : readSibling(address, "console/metrics", AbortSignal.timeout(SIBLING_MS)));
     return { ...parseReading(text), address, at: performance.now() };
   };
 
-  const sample = async (/** @type {AbortSignal} */ signal) => {
+  traffic.set(NO_TRAFFIC);
+  return async (/** @type {AbortSignal} */ signal) => {
     const addresses = [...new Set([frontend.value.address, ...siblings()])];
-    const answers = await Promise.allSettled(addresses.slice(0, FRONTENDS_MAX).map(read));
+    const asked = addresses.slice(0, FRONTENDS_MAX).map((address) => read(address, signal));
+    const answers = await Promise.allSettled(asked);
     const readings = answers.flatMap((answer) => ("value" in answer ? [answer.value] : []));
-    if (signal.aborted || readings.length === 0) return;
+    signal.throwIfAborted();
+    if (readings.length === 0) throw new Error("No frontend has sent its counters.");
 
     // A frontend that has just started, or that a balancer has just chosen, has no rate yet.
     const rates = readings.flatMap((reading) => {
@@ -64,8 +65,6 @@ export function watchTraffic() {
       totals: joinFrontends(readings.map((reading) => reading.counts)),
       points: [...traffic.value.points, ...point].slice(-POINTS_MAX),
     });
+    return traffic.value;
   };
-
-  traffic.set(NO_TRAFFIC);
-  return repeat(sample, LIVE_MS);
 }

@@ -6,8 +6,15 @@ import { useEffect, useState } from "../vendor/hooks.js";
 import htm from "../vendor/htm.js";
 import { h } from "../vendor/preact.js";
 
-export { useEffect, useLayoutEffect, useMemo, useRef, useState } from "../vendor/hooks.js";
-export { h, render } from "../vendor/preact.js";
+export {
+  useContext,
+  useEffect,
+  useLayoutEffect,
+  useMemo,
+  useRef,
+  useState,
+} from "../vendor/hooks.js";
+export { createContext, h, render } from "../vendor/preact.js";
 
 /** @typedef {import("preact").ComponentChildren} View */
 

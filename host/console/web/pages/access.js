@@ -1,10 +1,10 @@
 // The page Access: users, roles, groups of identity providers, their grants, and tokens.
 
 import { useLoad, useRows } from "../core/load.js";
-import { may } from "../core/rights.js";
+import { may, mayGrantAny } from "../core/rights.js";
 import { link } from "../core/route.js";
 import { isDenied, rows } from "../core/server.js";
-import { granted, name, strings, text, whole } from "../core/sql.js";
+import { granted, name, singleGrants, strings, text, whole } from "../core/sql.js";
 import { html } from "../core/view.js";
 import {
   anchor,
@@ -21,40 +21,47 @@ import {
 import { grid } from "../parts/grid.js";
 import {
   account,
+  accountOf,
   changePassword,
+  chooseDefaultRoles,
   createRole,
   createToken,
   createUser,
+  grantActiveRole,
   grantPrivilege,
   grantRole,
+  listed,
+  loadRoles,
   remove,
+  userText,
 } from "./access/actions.js";
 
 /** @import { Offer } from "../core/offer.js" */
 /** @import { Row } from "../core/server.js" */
+/** @import { User } from "./access/actions.js" */
 
-/** @param {string[]} roles */
-const roleBadges = (roles) => roles.map((role) => badge(role));
+/** The built-in roles that nobody can change. Only root can give or take the first two. */
+const FIXED_ROLES = ["root", "cluster_admin", "db_admin", "user_admin", "security_admin"];
+const isPowerful = (/** @type {string} */ role) => FIXED_ROLES.slice(0, 2).includes(role);
+const needsGrant = () => !may("GRANT") && "This needs the privilege GRANT.";
 
-/**
- * Returns the name of a user, with its host unless that is any.
- * @param {string} identity such as `'ada'@'%'`
- */
-function userText(identity) {
-  const [user, host] = strings(identity);
-  return host === "%" ? user : `${user}@${host}`;
+/** Returns the reason against an action that only root may take, unless the user has that role. */
+function useNeedsRoot() {
+  const roles = useRows("SELECT ROLE_NAME FROM information_schema.applicable_roles").data;
+  return roles?.every((row) => row.ROLE_NAME !== "root") && "Only the role root can do this.";
 }
+
+/** @param {{granted: string[], chosen?: string[]}} roles */
+const roleBadges = ({ granted, chosen = granted }) =>
+  granted.map((role) => badge(chosen.includes(role) ? role : `${role} (inactive)`));
 
 /** @param {{user: string, offer: Offer}} props */
 function Users({ user, offer }) {
   const state = useLoad("users", (signal) =>
-    Promise.all([
-      rows("SHOW ALL AUTHENTICATION", signal),
-      rows("SELECT * FROM sys.role_edges", signal),
-    ]),
+    Promise.all([rows("SHOW ALL AUTHENTICATION", signal), loadRoles(signal)]),
   );
   if (isDenied(state.error)) return html`<${You} user=${user} offer=${offer} />`;
-  const list = loaded(state, ([all, edges]) =>
+  const list = loaded(state, ([all, rolesOf]) =>
     grid(all, [
       [
         "User",
@@ -64,14 +71,7 @@ function Users({ user, offer }) {
         "Login",
         (row) => (row.Password === "Yes" ? muted("password") : badge("no password", "info")),
       ],
-      [
-        "Roles",
-        (row) =>
-          roleBadges(
-            edges.filter((edge) => edge.TO_USER === row.UserIdentity).map((edge) => edge.FROM_ROLE),
-          ),
-        "wide",
-      ],
+      ["Roles", (row) => roleBadges(rolesOf(accountOf(row.UserIdentity))), "wide"],
     ]),
   );
   const note = "People who log in through an identity provider need no user here.";
@@ -100,13 +100,14 @@ function Roles() {
 }
 
 function Groups() {
+  const needsRoot = useNeedsRoot();
   const groups = loaded(useRows("SHOW EXTERNAL GROUPS"), (all) =>
     grid(
       all,
       [
         ["Group", (row) => anchor(row.Group, link(["access", "groups", row.Group])), "name"],
         ["Provider", (row) => muted(row.Integration ?? "")],
-        ["Roles", (row) => roleBadges(row.Roles.split(", ").filter(Boolean)), "wide"],
+        ["Roles", (row) => roleBadges({ granted: listed(row.Roles) }), "wide"],
       ],
       "No group has a role.",
     ),
@@ -129,7 +130,7 @@ function Groups() {
         ["Type", (row) => badge(row.Type)],
         ["Issuer", (row) => row.Issuer, "wide"],
         ["Keys", (row) => muted(row.Keys), "name minor"],
-        ["", (row) => button("Drop", () => drop(row), "small danger"), "actions"],
+        ["", (row) => button("Drop", () => drop(row), "small danger", needsRoot), "actions"],
       ],
       "There is no identity provider.",
     ),
@@ -168,29 +169,40 @@ function Tokens({ user }) {
     ),
   );
   const note = "Programs log in with a token instead of a password.";
-  const actions = button("New token", () => createToken(user), "small");
+  const hasNoAccount = user.includes(":") && !may("GRANT");
+  const obstacle = hasNoAccount && "Get your tokens from your identity provider.";
+  const actions = button("New token", () => createToken(user), "small", obstacle);
   return card({ title: "Tokens", note, actions }, list);
 }
 
 /**
- * @param {{grantee?: string, offer: Offer}} props `grantee` is quoted. Without it, the grants are
- * the user's own
+ * @param {{grantee?: string, user?: User, fixed?: string | false, offer: Offer}} props `grantee` is
+ * quoted. Without it, the grants are the user's own. `fixed` is the reason why they cannot change
  */
-function Grants({ grantee, offer }) {
+function Grants({ grantee, user, fixed, offer }) {
   const isGroup = grantee?.startsWith("EXTERNAL");
+  const needsRoot = useNeedsRoot();
+  const againstRoles = fixed || needsGrant();
+  const againstPrivileges = fixed || (!mayGrantAny() && "You have no privilege to pass on.");
   const revoke = (/** @type {Row} */ { Grants, Catalog }) => {
+    const { role, revoke: statement } = granted(Grants);
     const settings = Catalog ? [`SET CATALOG ${name(Catalog)}`] : [];
-    remove(
-      "Revoke this grant?",
-      "It ends with the next statement of each client.",
-      granted(Grants).revoke,
-      { settings },
-    );
+    const title = `Revoke ${role ? `the role ${role}` : "this grant"}?`;
+    const act = () =>
+      remove(title, "It ends with the next statement of each client.", statement, { settings });
+    const isLast = role === "root" && user?.account === account("root", "%");
+    const obstacle = role
+      ? (isLast && "The user root keeps this role.") ||
+        againstRoles ||
+        (isPowerful(role) && needsRoot)
+      : againstPrivileges;
+    return grantee && button("Revoke", act, "small danger", obstacle);
   };
   const describe = (/** @type {Row} */ row) => {
-    const { what, passes } = granted(row.Grants);
-    const shown = what.startsWith("'") ? ["roles ", roleBadges(strings(what))] : mono(what);
-    return [shown, passes && badge("may pass it on", "info")];
+    const { what, role, passes } = granted(row.Grants);
+    if (!role) return [mono(what), passes && badge("may pass it on", "info")];
+    const isInactive = user?.chosen && !user.chosen.includes(role);
+    return ["role ", badge(role), isInactive && badge("not active after a login", "warn")];
   };
   const state = useRows(
     grantee ? `SHOW GRANTS FOR ${grantee.replace(/^USER /, "")}` : "SHOW GRANTS",
@@ -199,20 +211,21 @@ function Grants({ grantee, offer }) {
   const place = offer.hasCatalog ? [["Catalog", (row) => muted(row.Catalog)]] : [];
   const list = loaded(state, (all) =>
     grid(
-      all.filter((row) => row.Grants),
-      [
-        ["Grant", describe, "wide"],
-        ...place,
-        ["", (row) => grantee && button("Revoke", () => revoke(row), "small danger"), "actions"],
-      ],
+      all
+        .filter((row) => row.Grants)
+        .flatMap((row) => singleGrants(row.Grants).map((Grants) => ({ ...row, Grants }))),
+      [["Grant", describe, "wide"], ...place, ["", revoke, "actions"]],
       "Nothing is granted.",
     ),
   );
+  const addRole = () => (user ? grantActiveRole(user) : grantRole(grantee));
   const actions = grantee && [
-    button("Grant a role", () => grantRole(grantee), "small"),
-    !isGroup && button("Grant a privilege", () => grantPrivilege(grantee, offer), "small"),
+    user && button("Default roles…", () => chooseDefaultRoles(user), "small"),
+    button("Grant a role", addRole, "small", againstRoles),
+    !isGroup &&
+      button("Grant a privilege", () => grantPrivilege(grantee, offer), "small", againstPrivileges),
   ];
-  return card({ title: grantee ? "Grants" : "Your grants", actions }, list);
+  return card({ title: grantee ? "Grants" : "Your grants", note: fixed, actions }, list);
 }
 
 /** @param {{user: string, offer: Offer}} props */
@@ -229,11 +242,9 @@ function You({ user, offer }) {
 
 /**
  * The view of one user, role or group.
- * @param {string[]} path
- * @param {string} user the name of the one who is logged in
- * @param {Offer} offer
+ * @param {{path: string[], own: string, offer: Offer}} props `own` is the one who is logged in
  */
-function grantee([kind, one, host = "%"], user, offer) {
+function Grantee({ path: [kind, one, host = "%"], own, offer }) {
   const isUser = kind === "users";
   const keyword = isUser ? "USER" : kind === "roles" ? "ROLE" : "EXTERNAL GROUP";
   const quoted = `${keyword} ${isUser ? account(one, host) : text(one)}`;
@@ -242,21 +253,42 @@ function grantee([kind, one, host = "%"], user, offer) {
     : "Its users lose its privileges.";
   const drop = () =>
     remove(`Drop ${one}?`, words, `DROP ${quoted}`, { after: link(["access", kind]) });
+
+  const state = useLoad(quoted, async (signal) => {
+    if (!isUser) return null;
+    const roles = (await loadRoles(signal))(account(one, host));
+    return { name: one, account: account(one, host), isOwn: one === own, ...roles };
+  });
+  const needsRoot = useNeedsRoot();
+  const isFixed = kind === "roles" && FIXED_ROLES.includes(one);
+  const isBuiltIn = isFixed || quoted === "ROLE 'public'";
+  const againstTakeover = state.data?.granted.some(isPowerful) && needsRoot;
+  const againstDrop =
+    (quoted === "USER 'root'@'%'" && "The user root cannot be dropped.") ||
+    (isBuiltIn && "A built-in role cannot be dropped.") ||
+    againstTakeover;
+  const setPassword = () => changePassword(one, host, one === own);
   const actions = [
-    isUser && button("Set password", () => changePassword(one, host, one === user)),
-    kind !== "groups" && may("GRANT") && button("Drop", drop, "danger"),
+    isUser &&
+      button("Set password", setPassword, "", one !== own && (needsGrant() || againstTakeover)),
+    kind !== "groups" && may("GRANT") && button("Drop", drop, "danger", againstDrop),
   ];
+  const fixed = isFixed && "This built-in role cannot be changed.";
   const above = kind[0].toUpperCase() + kind.slice(1);
   return [
     head({
       title: isUser ? userText(quoted) : one,
+      note: may("GRANT") && againstDrop,
       path: [
         ["Access", link(["access"])],
         [above, link(["access", kind])],
       ],
       actions,
     }),
-    html`<${Grants} grantee=${quoted} offer=${offer} />`,
+    loaded(
+      state,
+      (user) => html`<${Grants} grantee=${quoted} user=${user} fixed=${fixed} offer=${offer} />`,
+    ),
   ];
 }
 
@@ -272,7 +304,7 @@ const SECTIONS = [
 /** @param {import("../main.js").Place} place */
 export function Access({ path, user, offer }) {
   if (path.length > 1 && ["users", "roles", "groups"].includes(path[0])) {
-    return html`<div class="page">${grantee(path, user, offer)}</div>`;
+    return html`<div class="page"><${Grantee} path=${path} own=${user} offer=${offer} /></div>`;
   }
   const [chosen, Section] =
     SECTIONS.find(([label]) => label.toLowerCase() === path[0]) ?? SECTIONS[0];

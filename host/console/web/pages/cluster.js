@@ -140,12 +140,17 @@ function schedule(settings, hasCatalog) {
     title: "Schedule backups",
     text: `A backup has the whole state of the cluster${hasCatalog ? ", but not the files of the tables" : ""}.`,
     verb: "Save",
+    loss: ({ keep }) =>
+      Number(keep) > 0 &&
+      Number(keep) < (Number(value("backup_keep")) || Infinity) &&
+      `All but the newest ${keep} backups are deleted.`,
     fields: [
       {
         key: "place",
         label: "Location",
         value: value("backup_location"),
-        hint: "Such as s3://backups/quorate",
+        optional: true,
+        hint: "Such as s3://backups/quorate. Without a location, no backup is scheduled.",
       },
       {
         key: "seconds",
@@ -167,7 +172,11 @@ function schedule(settings, hasCatalog) {
         backup_interval_seconds: whole(seconds),
         backup_keep: whole(keep),
       };
-      return `ADMIN SET FRONTEND CONFIG ${properties(all)}`;
+      // A setting that was not edited keeps the value that another operator may have given it.
+      const edited = Object.entries(all).filter(([key, one]) => one !== value(key));
+      return edited.length > 0
+        ? `ADMIN SET FRONTEND CONFIG ${properties(Object.fromEntries(edited))}`
+        : "";
     },
     done: "The schedule was saved",
   });
@@ -214,6 +223,7 @@ export function Cluster({ offer: { hasCatalog } }) {
   const metrics = useShared(samples).at(-1)?.values ?? new Map();
   const all = state.data ? objects(state.data) : [];
   const status = (/** @type {import("../core/server.js").Result} */ { warnings }) => {
+    if (state.old) return notice("warn", "The present state of the frontends is unknown.");
     const seen = { frontends: all, warnings, backups: backups.data ?? [], metrics, hasCatalog };
     const found = problems(seen);
     const leader = all.find((row) => row.Role === "LEADER");

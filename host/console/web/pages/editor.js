@@ -1,10 +1,11 @@
 // The page SQL: an editor, the results of its statements, and their history.
 
-import { counted, csv } from "../core/format.js";
+import { csv } from "../core/csv.js";
+import { counted } from "../core/format.js";
 import { edits } from "../core/load.js";
 import { setQuery } from "../core/route.js";
 import { isUnsupported, Refusal, reason, run, session } from "../core/server.js";
-import { destroys, hasSecret, name, settingsAfter, statements } from "../core/sql.js";
+import { destroys, hasSecret, name, statements } from "../core/sql.js";
 import {
   html,
   onText,
@@ -23,40 +24,41 @@ import { resultGrid } from "../parts/grid.js";
 
 /** The number of scripts in the history, and the length of the longest one that is kept. */
 const [HISTORY_MAX, SCRIPT_CHARS_MAX] = [50, 20_000];
-/** The number of last statements of a script whose results are shown. */
-const RESULTS_MAX = 10;
-/** Time for which the first statement waits for the first settings, in milliseconds. */
+/** The numbers of last results and of first skipped statements of a script that are shown. */
+const [RESULTS_MAX, SKIPPED_MAX] = [100, 8];
+/** Time for which the first statement waits for the first catalog, in milliseconds. */
 const BEGIN_MS = 10_000;
 /** The examples for every cluster. */
 const HOST_EXAMPLES = ["SHOW MODULES", "SHOW FRONTENDS", "SHOW GRANTS"];
 const HOST_NOTE = "Statements for the modules and the cluster.";
 
 /** @import { Offer } from "../core/offer.js" */
-/** @import { Result } from "../core/server.js" */
+/** @import { Carried, Result } from "../core/server.js" */
 /** @import { View } from "../core/view.js" */
-/** @typedef {{statement: string, ms: number, result?: Result, error?: unknown, ways?: View}} Outcome */
+
+/** @type {Carried} */
+const NEW_SESSION = { state: "", in_force: [] };
+/** The cards of a script: that of its error, and those of its last results, of `done` in all. */
+const NOTHING_RUN = {
+  error: /** @type {View} */ (null),
+  results: /** @type {View[]} */ ([]),
+  done: 0,
+};
 
 // These outlast a visit of another page.
 const draft = new Shared("");
-const outcomes = new Shared(/** @type {Outcome[]} */ ([]));
-/** Statements such as USE and SET. Each statement has a new session, in which these run first. */
-const settings = new Shared(/** @type {string[]} */ ([]));
+const outcome = new Shared(NOTHING_RUN);
+/** The session on the server. No frontend keeps it, so each statement brings it along. */
+let carried = new Shared(NEW_SESSION);
 const running = new Shared(/** @type {AbortController | null} */ (null));
 /** The user to whom these values belong. */
 let owner = "";
 session.watch(() => session.value || running.value?.abort());
 
-/** Ends when the editor knows the settings with which it begins. */
-let beginning = Promise.resolve();
-/** The pages for the catalog, if the settings were made while it was active. */
-let settingsLake = /** @type {Offer["lake"]} */ (undefined);
-
-/** @param {Offer["lake"]} lake */
-async function begin(lake) {
-  const user = owner;
-  const first = await lake?.editor.firstSettings(AbortSignal.timeout(BEGIN_MS));
-  if (first && user === owner && lake === settingsLake) settings.set(first);
-}
+/** Ends when the session is in its first catalog. */
+let beginning = /** @type {Promise<void> | undefined} */ (undefined);
+/** The pages for the catalog, if the session began while it was active. */
+let sessionLake = /** @type {Offer["lake"]} */ (undefined);
 
 /**
  * Returns statements that the active modules and the host answer.
@@ -76,26 +78,25 @@ function examples({ lake, modules }) {
 async function runAll(all) {
   const stop = new AbortController();
   running.set(stop);
-  outcomes.set([]);
+  outcome.set(NOTHING_RUN);
+  // A script stays in its session, also if the page begins another one.
+  const options = { carried, signal: stop.signal };
   await beginning;
-  for (const statement of all) {
-    /** @type {Outcome} */
-    const outcome = { statement, ms: -performance.now() };
+  for (const [at, statement] of all.entries()) {
+    const began = performance.now();
     try {
-      outcome.result = await run(statement, { settings: settings.value, signal: stop.signal });
-      settings.set(settingsAfter(settings.value, statement));
+      const result = await run(statement, options);
+      const results = [...outcome.value.results, resultCard(statement, result, began)];
+      outcome.set({ error: null, results: results.slice(-RESULTS_MAX), done: at + 1 });
     } catch (error) {
-      outcome.error = stop.signal.aborted
-        ? new Error("Stopped. A change may still take effect.")
-        : error;
+      const last = options.carried.value;
+      const ways =
+        isUnsupported(error) &&
+        (await sessionLake?.editor.waysToRows(statement, last, stop.signal).catch(() => null));
+      const cause = stop.signal.aborted ? "Stopped. A change may still take effect." : error;
+      outcome.set({ ...outcome.value, error: errorCard(all, at, cause, ways) });
+      break;
     }
-    if (isUnsupported(outcome.error)) {
-      const ways = settingsLake?.editor.waysToRows(statement, settings.value, stop.signal);
-      outcome.ways = await ways?.catch(() => undefined);
-    }
-    outcome.ms += performance.now();
-    outcomes.set([...outcomes.value, outcome].slice(-RESULTS_MAX));
-    if (outcome.error) break;
   }
   running.set(null);
   edits.set(edits.value + 1);
@@ -110,29 +111,56 @@ function download({ columns, rows }) {
   URL.revokeObjectURL(anchor.href);
 }
 
-/** @param {Outcome} outcome */
-function shown({ statement, ms, result, error, ways }) {
-  const note = html`<span class="statement">${hasSecret(statement) ? statement.split(/['"]/)[0] : statement}</span>`;
-  if (!result) {
-    const title = error instanceof Refusal ? `Error ${error.code}` : "Error";
-    return card({ title, note }, notice("bad", reason(error)), ways);
-  }
-  const hasRows = result.columns.length > 0;
-  const title = `${hasRows ? counted(result.rows.length, "row") : "Done"} in ${Math.round(ms)} ms`;
+/** @param {string} statement */
+function noteOf(statement) {
+  const shown = hasSecret(statement) ? statement.split(/['"]/)[0] : statement;
+  return html`<span class="statement">${shown}</span>`;
+}
+
+/**
+ * @param {string} statement
+ * @param {Result} result
+ * @param {number} began
+ */
+function resultCard(statement, result, began) {
+  const [hasRows, ms] = [result.columns.length > 0, Math.round(performance.now() - began)];
+  const title = `${hasRows ? counted(result.rows.length, "row") : "Done"} in ${ms} ms`;
   const actions = hasRows && button("Download CSV", () => download(result), "small");
+  const note = noteOf(statement);
   return card({ title, note, actions }, warnings(result), hasRows && resultGrid(result));
+}
+
+/** @param {HTMLElement | null} element */
+const reveal = (element) => void element?.scrollIntoView({ block: "nearest" });
+
+/**
+ * Returns the card for the failure of a script, which scrolls into sight.
+ * @param {string[]} all
+ * @param {number} at the index of the statement that failed
+ * @param {unknown} error
+ * @param {View} ways
+ */
+function errorCard(all, at, error, ways) {
+  const title = error instanceof Refusal ? `Error ${error.code}` : "Error";
+  const skipped = all.slice(at + 1);
+  const place = html`<div class="inner">
+    <p>Statement ${at + 1} of ${all.length} failed. Skipped: ${counted(skipped.length, "statement")}</p>
+    <div class="muted">${skipped.slice(0, SKIPPED_MAX).map(noteOf)}${skipped.length > SKIPPED_MAX && "…"}</div>
+  </div>`;
+  const content = [notice("bad", reason(error)), all.length > 1 && place, ways];
+  return html`<div key="error" ref=${reveal}>${card({ title, note: noteOf(all[at]) }, content)}</div>`;
 }
 
 /** @param {import("../main.js").Place} place */
 export function Editor({ query, user, offer }) {
-  // Each statement would fail after a setting that only the module before understood.
-  if (owner !== user || settingsLake !== offer.lake) {
-    if (owner !== user) [draft.value, outcomes.value] = ["", []];
-    [owner, settingsLake, settings.value] = [user, offer.lake, []];
-    // After a failure the editor begins without settings, as each other client does.
-    beginning = begin(offer.lake).catch(() => {});
+  // Without the catalog, a session could not leave the catalog that it is in.
+  if (owner !== user || sessionLake !== offer.lake) {
+    if (owner !== user) [draft.value, outcome.value] = ["", NOTHING_RUN];
+    [owner, sessionLake, carried] = [user, offer.lake, new Shared(NEW_SESSION)];
+    // After a failure the editor begins in no catalog, as each other client does.
+    beginning = offer.lake?.editor.begin(carried, AbortSignal.timeout(BEGIN_MS)).catch(() => {});
   }
-  const [text, stop, inForce] = [useShared(draft), useShared(running), useShared(settings)];
+  const [text, stop, inForce] = [useShared(draft), useShared(running), useShared(carried).in_force];
   const [history, setHistory] = useState(
     /** @type {string[]} */ (recall("localStorage", `history.${user}`) ?? []),
   );
@@ -180,8 +208,9 @@ export function Editor({ query, user, offer }) {
       destroys: true,
       act: async () => void keep([]),
     });
-  const reset = button("Reset", () => settings.set([]), "small");
-  const results = useShared(outcomes);
+  const reset = !stop && button("Reset", () => carried.set(NEW_SESSION), "small");
+  const { error, results, done } = useShared(outcome);
+  const dropped = `The results of the first ${counted(done - results.length, "statement")} are not shown.`;
   return html`<div class="page">
     ${head({ title: "SQL", note: offer.lake?.editor.NOTE ?? HOST_NOTE })}
     <div class="workbench">
@@ -199,7 +228,9 @@ export function Editor({ query, user, offer }) {
           </footer>
         </div>
         ${inForce.length > 0 && notice("info", `In force: ${inForce.join("; ")}`, reset)}
-        ${results.map(shown)}
+        ${error}
+        ${done > results.length && notice("warn", `${dropped} Run the script in parts to see all.`)}
+        ${results}
       </div>
       <div>
         ${card(

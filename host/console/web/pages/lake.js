@@ -3,7 +3,7 @@
 import { momentOf } from "../core/rights.js";
 import { html } from "../core/view.js";
 import { loaded } from "../parts/basics.js";
-import { branchBar, useIsBranch } from "./changes/branches.js";
+import { branchBar, useBranchVersion } from "./changes/branches.js";
 import { Catalog, Database, Home } from "./lake/places.js";
 import { Table } from "./lake/table.js";
 import { momentBar } from "./lake/travel.js";
@@ -14,9 +14,10 @@ export function Lake({ path, query }) {
   const names = path.slice(0, 3);
   const Shown = [Home, Catalog, Database, Table][names.length];
   const past = momentOf(names[0]).moment && names[0];
-  const content = loaded(useIsBranch(names[0]), (isBranch) => [
-    isBranch ? branchBar(names[0]) : momentBar(names[0]),
-    html`<${Shown} names=${names} tab=${path[3]} isBranch=${isBranch} />`,
+  // Each new version draws the page anew, so that a merge takes nothing newer than the page shows.
+  const content = loaded(useBranchVersion(names[0]), (version) => [
+    version ? branchBar(names[0], version) : momentBar(names[0]),
+    html`<${Shown} key=${version} names=${names} tab=${path[3]} isBranch=${version !== ""} />`,
   ]);
   return html`<div class="lake ${names.length > 0 ? "has-choice" : ""}">
     <${Tree} key=${past} past=${past} chosen=${names} search=${query.get("search") ?? ""} />

@@ -1,9 +1,9 @@
 // The page Maintenance: open tasks, their results, and the space that they have freed.
 
 import { bytes, count, counted } from "../core/format.js";
-import { LIVE_MS, useRows } from "../core/load.js";
+import { LIVE_MS, useLoad, useRows } from "../core/load.js";
 import { may } from "../core/rights.js";
-import { objects } from "../core/server.js";
+import { objects, rows } from "../core/server.js";
 import { name, text, whole } from "../core/sql.js";
 import { html } from "../core/view.js";
 import { ask, inform } from "../parts/ask.js";
@@ -21,9 +21,12 @@ import {
 import { code } from "../parts/code.js";
 import { grid } from "../parts/grid.js";
 import { Holds, target } from "./lake/holds.js";
+import { withCase } from "./lake/names.js";
 
 /** The number of open tasks, of results and of tables with advice that are listed. */
 const ROWS_MAX = 100;
+/** The number of failures in a row from which the catalog counts a task as failing. */
+const FAILING = 3;
 /** The form suggests compaction for a table with so many files of less than this mean size. */
 const [MANY_FILES, SMALL_FILE_BYTES] = [5, 64 << 20];
 
@@ -58,9 +61,10 @@ function runTask(names, suggested) {
   const expires = (/** @type {Record<string, string>} */ { task }) => task === KINDS.expire;
   ask({
     title: `Run a task for ${names.join(".")}`,
-    text: "Expired snapshots and deleted files do not come back. What a tag or another pin keeps stays.",
+    loss: ({ task }) =>
+      task !== KINDS.merge &&
+      "Expired snapshots and deleted files do not come back. What a tag or another pin keeps stays.",
     verb: "Run task",
-    destroys: true,
     fields: [
       { key: "task", label: "Task", value: suggested, choices: Object.values(KINDS) },
       {
@@ -74,7 +78,7 @@ function runTask(names, suggested) {
     ],
     statement: ({ task, older, keep }) => {
       const limits = [
-        older && `older_than => ${text(older)}`,
+        older && `older_than => ${text(older.replace(/ UTC$/, ""))}`,
         keep && `retain_last => ${whole(keep)}`,
       ];
       const call = {
@@ -161,9 +165,28 @@ function tasks(all, [title, column], none) {
   );
 }
 
+/**
+ * Returns the counts of each catalog and kind of task. Only who may alter a catalog sees its counts,
+ * so in other catalogs the tasks of the user's tables are counted.
+ * @param {AbortSignal} signal
+ */
+async function countsOf(signal) {
+  const counts = await rows("SELECT * FROM quorate.maintenance_counts", signal);
+  if (may("OPERATE")) return counts;
+
+  const own = await rows(
+    `SELECT \`Catalog\`, Kind, SUM(Files) AS Files, SUM(Bytes) AS Bytes, SUM(State = 'DONE') AS Done,
+     SUM(State = 'DUE') AS Due, SUM(State = 'RUNNING') AS Running, SUM(Failures >= ${FAILING}) AS Failing
+     FROM quorate.maintenance GROUP BY ${withCase("`Catalog`")}, Kind`,
+    signal,
+  );
+  return [...counts, ...own.filter((row) => !counts.some((one) => one.Catalog === row.Catalog))];
+}
+
 export function Maintenance() {
   const from = "SELECT * FROM quorate.maintenance";
-  const counts = useRows("SELECT * FROM quorate.maintenance_counts", LIVE_MS);
+  const counts = useLoad("counts", countsOf, 2 * LIVE_MS);
+  const status = useRows("SELECT Paused FROM quorate.maintenance_status", LIVE_MS);
   const open = useRows(
     `${from} WHERE State NOT IN ('DONE', 'FAILED') ORDER BY DueTime LIMIT ${ROWS_MAX}`,
     3 * LIVE_MS,
@@ -178,8 +201,6 @@ export function Maintenance() {
   const first = useRows(
     "SELECT Maintenance FROM quorate.table_health WHERE Maintenance <> 'OFF' LIMIT 1",
   );
-  const isPaused =
-    first.data?.[0]?.Maintenance === "PAUSED" || open.data?.some((row) => row.State === "PAUSED");
   const totals = (/** @type {Row[]} */ all) => {
     const sum = (/** @type {string} */ column, kind = "") =>
       all
@@ -197,16 +218,19 @@ export function Maintenance() {
     );
   };
   const off =
-    "Maintenance is on for no table. To switch it on, give a catalog the property maintenance = on.";
-  const actions = may("OPERATE") && [
-    !isPaused && button("Pause", () => switchAll("Pause")),
-    // Only tables with maintenance tell whether it is paused.
-    (isPaused || first.data?.length === 0) && button("Resume", () => switchAll("Resume")),
+    "Maintenance is on for no table that you may see. To switch it on, give a catalog the property maintenance = on.";
+  const isPaused = status.data?.[0].Paused === "1";
+  const verb = isPaused ? "Resume" : "Pause";
+  const actions = status.data && may("OPERATE") && button(verb, () => switchAll(verb));
+  const note = [
+    "Commits make tasks due, and workers take them.",
+    !may("OPERATE") &&
+      " The sums cover the catalogs that you may alter, and the recent tasks of your other tables.",
   ];
   return html`<div class="page">
-    ${head({ title: "Maintenance", note: "Commits make tasks due, and workers take them.", actions })}
-    ${isPaused && notice("warn", "Maintenance is paused.")}
-    ${first.data?.length === 0 && open.data?.length === 0 && notice("info", off)}
+    ${head({ title: "Maintenance", note, actions })}
+    ${loaded(status, () => isPaused && notice("warn", "Maintenance is paused."))}
+    ${first.data?.length === 0 && notice("info", off)}
     ${loaded(counts, totals)}
     ${advised.data && attention(advised.data)}
     ${card(

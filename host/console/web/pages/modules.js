@@ -1,6 +1,6 @@
 // The page Modules: what is active and installed, the activations so far, and the logs.
 
-import { bytes, count } from "../core/format.js";
+import { bytes, count, zoned } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
 import { may } from "../core/rights.js";
 import { link } from "../core/route.js";
@@ -29,6 +29,8 @@ import { Logs } from "./modules/logs.js";
 const MODULE_BYTES_MAX = 16 << 20;
 
 /** @import { Result, Row } from "../core/server.js" */
+/** @import { View } from "../core/view.js" */
+/** @import { Action, Field, Plan, Values } from "../parts/ask.js" */
 
 /** @type {Record<string, import("../parts/basics.js").Tone>} */
 const TONES = {
@@ -41,7 +43,12 @@ const TONES = {
 
 /** The properties of a plan that its dialog does not list: most are for programs. */
 const UNLISTED = `Verdict VerdictCode Token Digest Gate FromModule ToName Voters MissingVoter
-  RefusingFrontend ToModule ConvertsFirst LacksOnlyToken`.split(/\s+/);
+  RefusingFrontend ToModule ConvertsFirst LacksOnlyToken Loss PossibleLoss`.split(/\s+/);
+
+const QUORUM = "A majority (QUORUM). The others wait until they can run it";
+/** @type {Field} */
+const GATE = { key: "gate", label: "Voters that must be ready", choices: ["All", QUORUM] };
+const NEEDS_PLUGIN = "Checks and changes of modules need the privilege PLUGIN.";
 
 /** @param {Row} row */
 const idOf = (row) => `${row.Name}@${row.Version}`;
@@ -94,40 +101,66 @@ function check(row) {
   );
 }
 
-/** @param {Result} plan */
-function propertiesIn(plan) {
-  return Object.fromEntries(objects(plan).map((row) => [row.Property, row.Value]));
+/**
+ * Says what is lost with the approval token of a plan, beginning with stored values.
+ * @param {(property: string) => string[]} all returns the values of a property of the plan
+ */
+function lossesIn(all) {
+  const [lost, endangered] = [all("Loss"), all("PossibleLoss")];
+  const others = all("Breaking").filter(
+    (one) => !["nothing", ...lost, ...endangered].includes(one),
+  );
+  const losses = [
+    ...lost.map((one) => `Stored values will be lost: ${one}`),
+    ...endangered.map((one) => `Stored values may be lost: ${one}`),
+    ...others.map((one) => `Breaking change: ${one}`),
+  ];
+  return losses.length > 0
+    ? losses
+    : ["The migration may change rows in ways that cannot be checked."];
 }
 
 /**
  * Returns the plan of an activation or a rollback, and the statement that holds only for this plan.
  * @param {string} statement
  * @param {AbortSignal} signal
+ * @param {Values} values
+ * @returns {Promise<Plan>}
  */
-async function plan(statement, signal) {
+async function plan(statement, signal, { gate }) {
   const result = await read(`EXPLAIN ${statement}`, signal);
-  const first = propertiesIn(result);
-  const token = first.Token;
-  // A rollback takes no token, so one that loses values is the activation of the previous version.
-  const isRefused = first.VerdictCode === "REFUSED";
-  const isLossy = statement.startsWith("ROLLBACK") && isRefused && token && first.ToModule;
-  const head = isLossy ? `ACTIVATE MODULE ${text(first.ToModule)}` : statement;
-  const isActivation = head.startsWith("ACTIVATE");
-  const approval = isActivation && token ? ` BREAKING ${text(token)}` : "";
-  // Without its token, each breaking change would be refused.
-  const final = approval ? propertiesIn(await read(`EXPLAIN ${head}${approval}`, signal)) : first;
-  const allows = final.VerdictCode === "ACTIVATES";
-  const rows = result.rows.filter(([key]) => !UNLISTED.includes(key ?? ""));
-  const from = first.FromModule;
-  const source = from ? ` FROM ${text(from)}` : isActivation ? " FROM NONE" : "";
-  const view = [
-    listed({ ...result, rows }),
-    !allows && notice("bad", final.Verdict),
-    allows && approval && notice("warn", "This accepts all that the plan lists as breaking."),
-    warnings(result),
-  ];
-  const done = first.ConvertsFirst === "true" ? "The conversion has begun" : undefined;
-  return { view, allows, statement: head + source + approval, done };
+  const all = (/** @type {string} */ property) =>
+    result.rows.flatMap(([key, value]) => (key === property && value ? [value] : []));
+  const [[from], [to], [token]] = [all("FromModule"), all("ToModule"), all("Token")];
+  const lacksToken = all("LacksOnlyToken")[0] === "true";
+  const isRefused = all("VerdictCode")[0] === "REFUSED" && !lacksToken;
+  const mayHelp = gate !== QUORUM && 2 * all("MissingVoter").length < Number(all("Voters")[0]);
+  const advice =
+    mayHelp && all("MissingVoter").length > 0
+      ? "Not all voters are ready. Wait, or choose a majority. "
+      : "";
+
+  // A rollback takes no token, so one that needs it is the activation of the previous version.
+  const isRollback = statement.startsWith("ROLLBACK");
+  const needsApproval = !isRefused && token && (lacksToken || !isRollback);
+  const [head, quorum] = [statement.replace(/ QUORUM$/, ""), gate === QUORUM ? " QUORUM" : ""];
+  const source = `FROM ${from ? text(from) : "NONE"}${quorum}`;
+  const activation = `${isRollback ? `ACTIVATE MODULE ${text(to ?? "")}` : head} ${source}`;
+  const isListed = (/** @type {string} */ key) =>
+    !UNLISTED.includes(key) && !(needsApproval && key === "Breaking");
+  return {
+    view: [
+      listed({ ...result, rows: result.rows.filter(([key]) => isListed(key ?? "")) }),
+      warnings(result),
+    ],
+    refusal: isRefused && advice + all("Verdict")[0].replace(/^it/, "It"),
+    statement: isRollback ? `${head} TO ${text(to ?? "")}${quorum}` : activation,
+    ...(needsApproval && {
+      losses: lossesIn(all),
+      approved: `${activation} BREAKING ${text(token)}`,
+    }),
+    done: all("ConvertsFirst")[0] === "true" ? "The conversion has begun" : undefined,
+  };
 }
 
 /**
@@ -141,70 +174,96 @@ function activate(row, all) {
     title: `Activate ${idOf(row)}`,
     text: "All frontends change at the same log entry. Clients stay connected.",
     verb: "Activate",
-    fields: isKnown ? [] : [{ key: "place", label: "Place", choices: places }],
-    statement: ({ place }) =>
-      `ACTIVATE MODULE ${text(idOf(row))}${place === places[0] ? " BESIDE" : ""}`,
+    fields: [...(isKnown ? [] : [{ key: "place", label: "Place", choices: places }]), GATE],
+    statement: ({ place, gate }) =>
+      `ACTIVATE MODULE ${text(idOf(row))}${place === places[0] ? " BESIDE" : ""}` +
+      (gate === QUORUM ? " QUORUM" : ""),
     plan,
     done: `${idOf(row)} is active`,
   });
 }
 
 /**
+ * Returns the reason why an active module has no way back, as far as the history tells it.
+ * @param {Row} row
+ * @param {Row[]} all
+ * @param {Row[]} history
+ */
+function rollbackObstacle(row, all, history) {
+  const since = history.find((one) => one.To === idOf(row) && one.Lsn === row.ActiveSinceLsn);
+  if (!row.Kind || since?.OutcomeCode !== "ACTIVATED") return false;
+  if (!since.From) return "There is no earlier version to roll back to.";
+  const isRetired = all.some((one) => idOf(one) === since.From && one.State === "RETIRED");
+  return isRetired && `The earlier version, ${since.From}, is retired.`;
+}
+
+/**
  * Returns the buttons of a module.
  * @param {Row} row
  * @param {Row[]} all
+ * @param {string | false} noWayBack the reason why a rollback cannot work
  */
-function actionsOf(row, all) {
+function actionsOf(row, all, noWayBack) {
   const [id, isBeside] = [idOf(row), row.Kind === "beside"];
   const place = isBeside ? ` ${text(row.Name)}` : "";
-  /** @type {(verb: string, words: string, statement: string) => unknown} */
-  const ending = (verb, words, statement) => {
-    const action = { title: `${verb} ${id}?`, text: words, verb, destroys: true, done: "Done" };
-    return button(verb, () => ask({ ...action, statement: () => statement }), "small danger");
+  const denial = !may("PLUGIN") && NEEDS_PLUGIN;
+  /** @type {(verb: string, statement: string, words: Partial<Action>) => View} */
+  const ending = (verb, statement, words) => {
+    const action = { title: `${verb} ${id}?`, verb, destroys: true, done: "Done", ...words };
+    return button(
+      verb,
+      () => ask({ ...action, statement: () => statement }),
+      "small danger",
+      denial,
+    );
   };
   const rollBack = () =>
     ask({
       title: `Roll back ${id}`,
       verb: "Roll back",
-      statement: () => `ROLLBACK MODULE${place}`,
+      fields: [GATE],
+      statement: ({ gate }) =>
+        `ROLLBACK MODULE${place} FROM ${text(id)}${gate === QUORUM ? " QUORUM" : ""}`,
       plan,
       done: "The previous module is active",
     });
-  const retire = ending(
-    "Retire",
-    "Its file is removed from all frontends.",
-    `RETIRE MODULE ${text(id)}`,
-  );
+  const retire = ending("Retire", `RETIRE MODULE ${text(id)}`, {
+    loss: () => "Its file is removed from all frontends, so no rollback can go to this version.",
+  });
   if (row.State === "RETIRED") return [];
   if (row.Kind === "rule") return [retire];
   if (row.State === "SCHEDULED")
-    return [ending("Call off", "It stays installed.", `CANCEL MODULE ACTIVATION${place}`)];
+    return [
+      ending("Call off", `CANCEL MODULE ACTIVATION${place}`, { text: "It stays installed." }),
+    ];
   if (row.State === "INSTALLED") {
     return [
-      button("Check", () => check(row), "small"),
-      button("Activate…", () => activate(row, all), "small"),
+      button("Check", () => check(row), "small", denial),
+      button("Activate…", () => activate(row, all), "small", denial),
       retire,
     ];
   }
-  const stop = ending(
-    "Deactivate",
-    "Its clients fail from then on. Its rows stay.",
-    `DEACTIVATE MODULE${place}`,
-  );
-  const hasOther = all.some((one) => one !== row && one.State !== "RETIRED" && one.Kind !== "rule");
-  return [hasOther && button("Roll back…", rollBack, "small"), isBeside && stop];
+  const stop = ending("Deactivate", `DEACTIVATE MODULE${place} FROM ${text(id)}`, {
+    loss: () => "Its clients fail from then on. Its rows stay.",
+  });
+  return [button("Roll back…", rollBack, "small", denial || noWayBack), isBeside && stop];
 }
 
-/** @param {Row[]} all */
-function installed(all) {
+/**
+ * @param {Row[]} all
+ * @param {Row[]} history
+ */
+function installed(all, history) {
   const describe = (/** @type {Row} */ row) =>
     report(idOf(row), `SHOW MODULE ${text(idOf(row))}`, listed);
+  const noWayBack = (/** @type {Row} */ row) => rollbackObstacle(row, all, history);
   const remarks = (/** @type {Row} */ row) =>
     [
       row.Migration,
       row.Scheduled,
       row.Upgrade,
       row.RefusedBy && `refused by frontend ${row.RefusedBy}`,
+      noWayBack(row),
     ]
       .filter(Boolean)
       .join(" · ");
@@ -217,7 +276,7 @@ function installed(all) {
     ["Size", (row) => bytes(row.SizeBytes), "number minor"],
     ["Digest", (row) => mono(row.Digest.slice(0, 12)), "minor"],
     ["Remarks", (row) => muted(remarks(row)), "wide"],
-    ["", (row) => /** @type {import("../core/view.js").View} */ (actionsOf(row, all)), "actions"],
+    ["", (row) => actionsOf(row, all, noWayBack(row)), "actions"],
   ]);
 }
 
@@ -232,7 +291,7 @@ function activations(history, modules) {
     );
     const isRefused = row.OutcomeCode === "REFUSED";
     const parts = [
-      row.Time,
+      zoned(row.Time),
       row.User && `by ${row.User}`,
       `at LSN ${count(row.Lsn)}`,
       row.From && `after ${row.From}`,
@@ -257,7 +316,11 @@ function Overview({ offer }) {
   const showsActive = offer.modules.length > 0 || !(offer.hasCatalog || offer.problem);
   return [
     showsActive && html`<${ActiveModules} modules=${offer.modules} />`,
-    !isUser && card({ title: "Installed" }, loaded(modules, installed)),
+    !isUser &&
+      card(
+        { title: "Installed", note: !may("PLUGIN") && NEEDS_PLUGIN },
+        loaded(modules, (all) => installed(all, history.data ?? [])),
+      ),
     !isDenied(history.error) &&
       card(
         { title: "Time line" },

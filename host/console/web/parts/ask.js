@@ -1,13 +1,17 @@
-// The dialog of each action. It shows the statement, and its plan if it has one, before it is sent.
+// The dialog of each action. It shows the loss, the plan and the statement before that is sent.
+//
+// A plan is made once, and the statement holds only for the state that was shown. If that state has
+// changed, the action fails, and the dialog shows no other plan until the user asks for one.
 
 import { edits, useLoad, useSettled } from "../core/load.js";
 import { route } from "../core/route.js";
-import { read, reason, run, session } from "../core/server.js";
+import { Refusal, read, reason, run, session } from "../core/server.js";
 import {
   html,
   onText,
   Shared,
   useLayoutEffect,
+  useMemo,
   useRef,
   useShared,
   useState,
@@ -17,6 +21,12 @@ import { sqlCode } from "./code.js";
 
 /** Time for which the message about a finished action stays, in milliseconds. */
 const TOAST_MS = 5000;
+/** The time, in milliseconds, and the distance, in pixels, within which two clicks are one. */
+const DOUBLE_CLICK = { ms: 500, pixels: 4 };
+/** Time limit for the last look at the basis of a plan, in milliseconds. */
+const CHECK_MS = 30_000;
+/** The error of a statement whose condition no longer holds. */
+export const CONFLICT = 1020;
 
 /** @import { View } from "../core/view.js" */
 /** @import { Result } from "../core/server.js" */
@@ -32,14 +42,19 @@ const TOAST_MS = 5000;
  * @property {string} [value] the first value
  * @property {string} [hint]
  * @property {boolean} [optional]
+ * @property {boolean} [keepsBlanks] true if blanks around the value belong to it
  * @property {string[]} [choices] the only values; the first one is the default
  * @property {string[]} [suggestions]
  * @property {(values: Values) => boolean} [shown]
  *
  * @typedef {object} Plan
- * @property {View} view
- * @property {boolean} allows false if the action would fail or do nothing
+ * @property {View} [view]
+ * @property {string | false} [refusal] the reason why the action would fail or do nothing
+ * @property {string[]} [losses] what the user has to accept first
  * @property {string} [statement] replaces the action's statement, to tie it to this plan
+ * @property {string} [approved] replaces that statement once the user has accepted the losses
+ * @property {string} [basis] the state that was read, for a statement that has no condition in SQL.
+ *   The dialog plans again just before it sends, and fails if this text has changed
  * @property {string} [done] replaces the action's message after success
  *
  * @typedef {object} Action
@@ -48,7 +63,8 @@ const TOAST_MS = 5000;
  * @property {string} verb the label of the button
  * @property {boolean} [destroys]
  * @property {Field[]} [fields]
- * @property {(values: Values) => string} [statement]
+ * @property {(values: Values) => string | false} [loss] what the user has to accept first
+ * @property {(values: Values) => string} [statement] throws for a value that is of no use
  * @property {string[]} [settings] statements that run first, in the same session
  * @property {(values: Values) => string | undefined} [authorization] replaces the session's token
  * @property {(statement: string, signal: AbortSignal, values: Values) => Promise<Plan>} [plan]
@@ -63,6 +79,28 @@ let toastTimer = /** @type {ReturnType<typeof setTimeout> | undefined} */ (undef
 const close = () => asked.set(null);
 route.watch(close);
 session.watch(() => session.value || close());
+
+// A click that opens, confirms or closes a dialog puts something else under the pointer. The second
+// half of a double click must not press that.
+let lastClick = /** @type {MouseEvent | undefined} */ (undefined);
+let spentClick = lastClick;
+const spendClick = () => (spentClick = lastClick);
+asked.watch(spendClick);
+addEventListener("click", dropSecondClick, { capture: true });
+
+/** @param {MouseEvent} click */
+function dropSecondClick(click) {
+  // The keyboard's clicks have no place.
+  if (click.detail === 0) return;
+  const isSecond =
+    spentClick &&
+    click.timeStamp - spentClick.timeStamp < DOUBLE_CLICK.ms &&
+    Math.hypot(click.x - spentClick.x, click.y - spentClick.y) < DOUBLE_CLICK.pixels;
+  lastClick = click;
+  if (!isSecond) return;
+  click.preventDefault();
+  click.stopPropagation();
+}
 
 /**
  * Shows a short message for its whole time. The timer of the message before ends here, and not in
@@ -150,55 +188,120 @@ function input({ key, label, type, hint, optional, choices, suggestions, lines }
 }
 
 /**
- * Returns the statement for the values, or nothing while a value is of no use.
+ * Returns the statement for the values, or the reason why one of them is of no use.
  * @param {Action} action
  * @param {Values} values
+ * @returns {{wanted: string, mistake?: string}}
  */
 function statementOf(action, values) {
   try {
-    return action.statement?.(values) ?? "";
-  } catch {
-    return "";
+    return { wanted: action.statement?.(values) ?? "" };
+  } catch (error) {
+    return { wanted: "", mistake: reason(error) };
   }
+}
+
+/**
+ * Returns the values without the blanks around them. A name that exists already keeps its blanks.
+ * @param {Field[]} fields
+ * @param {Values} typed
+ * @returns {Values}
+ */
+function trimmed(fields, typed) {
+  const pairs = fields.map(({ key, type, keepsBlanks, value, choices, suggestions }) => {
+    const isOffered = [value, choices, suggestions].flat().includes(typed[key]);
+    return [key, isOffered || keepsBlanks || type === "password" ? typed[key] : typed[key].trim()];
+  });
+  return Object.fromEntries(pairs);
+}
+
+/**
+ * Returns the plan of a statement. Unlike the data of a page, it stays until `key` changes.
+ * @param {Action} action
+ * @param {string} statement empty while there is nothing to plan
+ * @param {Values} values
+ * @param {string} key
+ */
+function usePlan(action, statement, values, key) {
+  const isSettled = useSettled(statement) === statement;
+  const kept = useMemo(() => /** @type {{plan?: Plan}} */ ({}), [key]);
+  const state = useLoad(isSettled ? key : "", async (signal) => {
+    if (!statement || !isSettled) return undefined;
+    const plan = kept.plan ?? (await action.plan?.(statement, signal, values));
+    kept.plan ??= plan;
+    return kept.plan;
+  });
+  return { data: kept.plan, error: kept.plan ? undefined : state.error };
+}
+
+/**
+ * @param {string[]} losses
+ * @param {boolean} isAccepted
+ * @param {() => void} toggle
+ */
+function lossNotice(losses, isAccepted, toggle) {
+  const content = html`<ul>${losses.map((loss) => html`<li>${loss}</li>`)}</ul>
+    <label><input type="checkbox" checked=${isAccepted} onChange=${toggle} />
+      ${losses.length > 1 ? `I accept all ${losses.length} losses` : "I accept this loss"}</label>`;
+  return html`<section class="loss" aria-label="Loss">${notice("warn", content)}</section>`;
 }
 
 /** @param {{action: Action}} props */
 function Question({ action }) {
   const first = action.fields?.map((one) => [one.key, one.value ?? one.choices?.[0] ?? ""]);
-  const [values, setValues] = useState(/** @type {Values} */ (Object.fromEntries(first ?? [])));
+  const [typed, setTyped] = useState(/** @type {Values} */ (Object.fromEntries(first ?? [])));
+  const [reviews, setReviews] = useState(0);
+  const [accepted, setAccepted] = useState("");
   const [state, setState] = useState(
-    /** @type {{runs?: true, error?: string, end?: View, done?: string}} */ ({}),
+    /** @type {{runs?: true, key?: string, error?: unknown, end?: View, done?: string}} */ ({}),
   );
+  const values = trimmed(action.fields ?? [], typed);
   const fields = action.fields?.filter((field) => field.shown?.(values) ?? true) ?? [];
   const isFilled = fields.every((field) => field.optional || values[field.key]);
-  const wanted = isFilled ? statementOf(action, values) : "";
-  const settled = useSettled(wanted);
+  const { wanted, mistake } = isFilled ? statementOf(action, values) : { wanted: "" };
+
+  const key = `${reviews} ${wanted}`;
   const plans = Boolean(action.plan && wanted && !state.end);
-  const plan = useLoad(plans && settled === wanted ? wanted : "", async (signal) =>
-    plans && settled === wanted ? action.plan?.(wanted, signal, values) : undefined,
-  );
-  const statement = plan.data?.statement ?? wanted;
-  const done = plan.data?.done ?? action.done;
-  const isReady = isFilled && !!(statement || !action.statement) && (!plans || plan.data?.allows);
-  const secret = fields.filter((field) => field.type === "password").map(({ key }) => [key, "***"]);
-  const shown = secret.length
-    ? statementOf(action, { ...values, ...Object.fromEntries(secret) })
-    : statement;
+  const planned = usePlan(action, plans ? wanted : "", values, key);
+  const plan = planned.data;
+  const error = (state.key === key && state.error) || planned.error;
+  const isTiedByPlan = (plan?.statement ?? plan?.basis) !== undefined;
+  const isConflict = error instanceof Refusal && error.code === CONFLICT;
+  const isOutdated = isConflict || Boolean(error && isTiedByPlan);
+  const mayReview = isOutdated || Boolean(planned.error || plan?.refusal);
+  const obstacle = mistake ?? (error ? reason(error) : plan?.refusal);
+
+  const losses = [...new Set([action.loss?.(values) || [], plan?.losses ?? []].flat())];
+  const offer = JSON.stringify([key, losses, plan?.approved]);
+  const isAccepted = accepted === offer;
+  const statement = (isAccepted && plan?.approved) || (plan?.statement ?? wanted);
+  const isPossible = !isOutdated && (plans ? plan && !plan.refusal : wanted || !action.statement);
+  const isReady = isFilled && isPossible && (isAccepted || losses.length === 0) && !state.runs;
 
   const submit = async (/** @type {SubmitEvent} */ event) => {
     event.preventDefault();
-    if (!isReady || state.runs) return;
+    if (!isReady) return;
     const [form, mine] = [new FormData(/** @type {HTMLFormElement} */ (event.target)), asked.value];
+    const done = plan?.done ?? action.done;
+    spendClick();
     setState({ runs: true });
     try {
+      if (plan?.basis !== undefined) await checkBasis(action, wanted, values, plan.basis);
       const end = await (action.act?.(values, form) ?? send(action, statement, values));
       if (end) setState({ end, done });
       else if (asked.value === mine) close();
       if (done && (!end || asked.value !== mine)) showToast(done);
     } catch (error) {
-      setState({ error: reason(error) });
+      setState({ key, error });
       if (asked.value !== mine) showToast(reason(error));
     }
+    edits.set(edits.value + 1);
+  };
+  const review = () => {
+    spendClick();
+    if (isTiedByPlan || !isConflict) return setReviews(reviews + 1);
+    // The statement has the version that the page has shown, so the page must show the new one.
+    close();
     edits.set(edits.value + 1);
   };
 
@@ -211,26 +314,44 @@ function Question({ action }) {
     </div>`;
   }
   const inputs = fields.map((field) =>
-    input(field, values[field.key], (value) =>
-      setValues((old) => ({ ...old, [field.key]: value })),
-    ),
+    input(field, typed[field.key], (value) => setTyped((old) => ({ ...old, [field.key]: value }))),
   );
+  const secret = fields.filter((field) => field.type === "password").map(({ key }) => [key, "***"]);
+  const masked = statementOf(action, { ...values, ...Object.fromEntries(secret) }).wanted;
+  const script = [...(action.settings ?? []), secret.length > 0 ? masked : statement];
+  const showsPlan = plans && !planned.error && (!plan || plan.view);
+  const toggle = () => setAccepted(isAccepted ? "" : offer);
   return html`<form class=${kind} onSubmit=${submit}>
     <h2 id="question">${action.title}</h2>
+    ${losses.length > 0 && !plan?.refusal && lossNotice(losses, isAccepted, toggle)}
     ${action.text && html`<p class="muted">${action.text}</p>`}
     ${inputs}
-    ${plans && html`<section class="plan" aria-label="Plan">${loaded(plan, (one) => one?.view)}</section>`}
-    ${statement && sqlCode([...(action.settings ?? []), shown].join(";\n"))}
+    ${showsPlan && html`<section class="plan" aria-label="Plan">${loaded(planned, (one) => one.view)}</section>`}
+    ${statement && sqlCode(script.join(";\n"))}
     <footer>
-      ${state.error && notice("bad", state.error)}
+      ${obstacle && notice("bad", obstacle, mayReview && button("Review again", review, "small"))}
       <button type="button" autofocus=${fields.length === 0} onClick=${close}>
         ${state.runs ? "Hide" : "Cancel"}
       </button>
-      <button class=${action.destroys ? "primary danger" : "primary"} disabled=${!isReady || state.runs}>
+      <button class=${action.destroys || losses.length > 0 ? "primary danger" : "primary"} disabled=${!isReady}>
         ${state.runs ? "Working…" : action.verb}
       </button>
     </footer>
   </form>`;
+}
+
+/**
+ * Fails if the state on which a plan rests has changed.
+ * @param {Action} action
+ * @param {string} statement
+ * @param {Values} values
+ * @param {string} basis
+ */
+async function checkBasis(action, statement, values, basis) {
+  const plan = await action.plan?.(statement, AbortSignal.timeout(CHECK_MS), values);
+  if (plan?.basis !== basis) {
+    throw new Refusal("This has changed since it was shown, so nothing was done.", CONFLICT);
+  }
 }
 
 /** @param {HTMLElement | null} element */

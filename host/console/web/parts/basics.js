@@ -1,6 +1,6 @@
 // The small parts of which all pages are made.
 
-import { relative } from "../core/format.js";
+import { relative, zoned } from "../core/format.js";
 import { isDenied, reason } from "../core/server.js";
 import { html, useEffect } from "../core/view.js";
 import { icon } from "./icons.js";
@@ -50,9 +50,11 @@ export function card({ title, note, actions }, ...content) {
  * @param {string} label
  * @param {() => unknown} act
  * @param {"" | "primary" | "danger" | "link" | "small" | "small danger"} [kind]
+ * @param {string | false} [obstacle] the reason why the button cannot work
  */
-export function button(label, act, kind = "") {
-  return html`<button type="button" class=${kind} onClick=${() => act()}>${label}</button>`;
+export function button(label, act, kind = "", obstacle = false) {
+  return html`<button type="button" class=${kind} disabled=${Boolean(obstacle)}
+    title=${obstacle || undefined} onClick=${() => act()}>${label}</button>`;
 }
 
 /**
@@ -74,7 +76,8 @@ export const muted = (text) => html`<span class="muted">${text}</span>`;
 export const anchor = (text, href) => html`<a href=${href}>${text}</a>`;
 
 /** @param {string} time as the cluster writes it */
-export const when = (time) => (time ? html`<time title=${time}>${relative(time)}</time>` : "–");
+export const when = (time) =>
+  time ? html`<time title=${zoned(time)}>${relative(time)}</time>` : "–";
 
 /**
  * @param {Tone} tone

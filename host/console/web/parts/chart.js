@@ -117,7 +117,7 @@ function Plot(chart) {
   });
   const time = pointed === null ? undefined : times[pointed];
   return html`<figure class="chart">
-    <figcaption>${keys}${time && html`<time>${timeText(time)}</time>`}</figcaption>
+    <figcaption>${keys}<time>${time ? timeText(time) : "UTC"}</time></figcaption>
     <div class="plot" ref=${place} role="img" aria-label=${label}></div>
   </figure>`;
 }

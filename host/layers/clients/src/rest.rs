@@ -103,10 +103,7 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
         signpost::add(&mut reply, &hint);
     }
     sessions.http().note(reply.status, began.elapsed());
-    let mut response = challenged(answer::response(reply, &memory));
-    if let Some(events) = events {
-        *response.body_mut() = events;
-    }
+    let mut response = challenged(response_of((reply, events), &memory));
     if let Some(origin) = origin {
         origin.share(response.headers_mut());
     }
@@ -114,7 +111,16 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
 }
 
 /// An answer, and the endless body that takes the place of its own.
-type Replied = (HttpReply, Option<Body>);
+pub(crate) type Replied = (HttpReply, Option<Body>);
+
+/// Returns the response to send. `memory` pays for its body until the client has received it.
+pub(crate) fn response_of((reply, events): Replied, memory: &Arc<Memory>) -> Response {
+    let mut response = answer::response(reply, memory);
+    if let Some(events) = events {
+        *response.body_mut() = events;
+    }
+    response
+}
 
 /// Receives the whole request and lets the module answer it. After the login, `memory` is the
 /// account of the user.
@@ -161,9 +167,19 @@ async fn reply(
         }
     };
     drop(receiving);
-    let request = module_request(parts, body);
+    dispatch(services, &mut session, module_request(parts, body), WatchClient::Application).await
+}
+
+/// Lets the host or the module answer a request that has arrived.
+pub(crate) async fn dispatch(
+    services: &dyn FrontendServices,
+    session: &mut Session,
+    request: HttpRequest,
+    client: WatchClient,
+) -> Result<Replied, Failure> {
     if let Some(route) = HostRoute::of(&request)
-        && let Some(replied) = Box::pin(own_reply(services, &mut session, route, &request)).await?
+        && let Some(replied) =
+            Box::pin(own_reply(services, session, route, &request, client)).await?
     {
         return Ok(replied);
     }
@@ -176,9 +192,12 @@ async fn own_reply(
     session: &mut Session,
     route: HostRoute,
     request: &HttpRequest,
+    client: WatchClient,
 ) -> Result<Option<Replied>, Failure> {
     let began = Instant::now();
-    let Some(application) = session.application(request, Some(route)).await? else {
+    // The console needs the host's answer, also if the module has a route with that path.
+    let contested = if client == WatchClient::Console { None } else { Some(route) };
+    let Some(application) = session.application(request, contested).await? else {
         return Ok(None);
     };
     let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
@@ -199,13 +218,10 @@ async fn own_reply(
             let chunks = session.follow(services, application, request, began).await?.into_chunks();
             of_events(chunks.boxed())
         }
-        HostRoute::Watch => {
-            let asker = (application, WatchClient::Application);
-            match session.watch(services, asker, request, began)? {
-                WatchAnswer::Opened(chunks) => of_events(chunks),
-                WatchAnswer::Changed(json) => of_json(json),
-            }
-        }
+        HostRoute::Watch => match session.watch(services, (application, client), request, began)? {
+            WatchAnswer::Opened(chunks) => of_events(chunks),
+            WatchAnswer::Changed(json) => of_json(json),
+        },
     };
     Ok(Some((HttpReply { status: 200, headers, body }, events)))
 }

@@ -34,6 +34,7 @@ mod application;
 mod audit;
 mod backend;
 mod backups;
+mod carried;
 pub mod credentials;
 mod diagnostics;
 mod execute;
@@ -155,6 +156,8 @@ pub struct Session {
     released: bool,
     /// True if the client's next statement gets another session.
     has_one_statement: bool,
+    /// True if the client takes the session's values to its next statement.
+    is_carried: bool,
     interactive: bool,
     /// The names of the cipher and of the version of TLS. Both are empty without TLS.
     cipher: [String; 2],
@@ -191,6 +194,7 @@ impl Session {
             last_query_id: String::new(),
             released: false,
             has_one_statement: false,
+            is_carried: false,
             interactive: false,
             cipher: <_>::default(),
         }

@@ -83,7 +83,7 @@ use engine::{Purpose, Target};
 pub use entry::{EntryRun, REPLY_BYTES_MAX};
 pub use evaluation::{Document, Evaluation, Then, Writing};
 pub use history::History;
-pub use imports::{KEY_BYTES_MAX, PAGE_ROWS_MAX, VALUE_BYTES_MAX, WRITTEN_ROWS_MAX};
+pub use imports::{KEY_BYTES_MAX, PAGE_ROWS_MAX, WRITTEN_ROWS_MAX, command_limits};
 pub use inspection::{Import, Inspection};
 pub use installed_rules::{RuleChange, RuleLookup, RuleUse};
 pub use interfaces::Needs;

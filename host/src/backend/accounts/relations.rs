@@ -1,6 +1,6 @@
 //! The relations about roles and privileges, with the columns of StarRocks: `sys.role_edges`,
 //! `sys.grants_to_roles`, `sys.grants_to_users`, and four of MySQL's tables in
-//! `information_schema`.
+//! `information_schema`. `sys.default_roles` is Quorate's own.
 //!
 //! With the privilege `GRANT`, a caller sees the rows of all users and roles. Others see those of
 //! their own user and roles.
@@ -21,8 +21,9 @@ const MYSQL_CATALOG: &str = "def";
 pub type AccountRelation = (&'static str, &'static str, fn(&Reader<'_>) -> Rows);
 
 /// All relations about accounts.
-pub const RELATIONS: [AccountRelation; 7] = [
+pub const RELATIONS: [AccountRelation; 8] = [
     ("sys", "role_edges", |it| it.role_edges()),
+    ("sys", "default_roles", |it| it.default_roles()),
     ("sys", "grants_to_roles", |it| it.grants_to_roles()),
     ("sys", "grants_to_users", |it| it.grants_to_users()),
     ("information_schema", "applicable_roles", |it| it.applicable_roles()),
@@ -112,6 +113,17 @@ impl<'a> Reader<'a> {
             }
         }
         table(&["FROM_ROLE", "TO_ROLE", "TO_USER"], rows)
+    }
+
+    /// The users for whom `DEFAULT ROLE` has chosen the roles that are active after a login.
+    fn default_roles(&self) -> Rows {
+        let mut rows = Vec::new();
+        for Owner { id, name, .. } in self.users() {
+            let Some(chosen) = &self.accounts.users()[&id].default_roles else { continue };
+            let roles: Vec<_> = chosen.iter().filter_map(|role| self.role_name(*role)).collect();
+            rows.push(vec![Value::from(name), Value::from(roles.join(", "))]);
+        }
+        table(&["USER", "ROLES"], rows)
     }
 
     fn grants_to_roles(&self) -> Rows {

@@ -22,8 +22,7 @@ use crate::wasm::thread_time;
 const LONG_TIME: Duration = Duration::from_millis(50);
 /// The work to expect of a command without a trial, for each microsecond of its evaluation.
 const MICROSECOND_WORK: u128 = 2_000;
-/// The number of trials at once. Each can hold the memory and the writes of a command, which no
-/// account of the clients has.
+/// The number of trials at once. Their memory and writes count towards `client_mem_limit`.
 const TRIALS_MAX: usize = 2;
 /// A user beyond its share gets one thread for so many processors, and at most so many threads.
 const PROCESSORS_EACH: usize = 4;

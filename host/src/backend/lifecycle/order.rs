@@ -64,6 +64,12 @@ impl Order {
             );
             Failure::of(errors::UNUSABLE_MODULE, message)
         })?;
+        if let Some(named) = &wanted.to
+            && find(view, named)?.manifest.digest != to
+        {
+            let message = format!("'{named}' is not the previous module; check the plan again");
+            return Err(Failure::of(errors::CONFLICT, message));
+        }
         let request = ActivationRequest {
             ack_policy: required(wanted.gate),
             approval: BreakingApproval::Waived,
@@ -142,7 +148,7 @@ fn expected(
         _ => "no module".to_owned(),
     };
     let message = format!("FROM says {wanted}, but {active} is active; check the plan again");
-    Err(Failure::of(errors::OTHER, message))
+    Err(Failure::of(errors::CONFLICT, message))
 }
 
 fn required(ack_policy: ModuleGate) -> AckPolicy {

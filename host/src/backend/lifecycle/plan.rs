@@ -102,12 +102,10 @@ fn add_changes(rows: &mut Properties, plan: &Plan) {
     for RowChange { weight, text } in &plan.changes {
         match weight {
             Weight::Harmless => harmless.push(text),
-            // The plan has these among its breaks.
-            Weight::Unused
-            | Weight::Dropped
-            | Weight::Lost
-            | Weight::Unproven
-            | Weight::Widened => {}
+            // The plan has these among its breaks too, where a program cannot tell them apart.
+            Weight::Dropped | Weight::Lost => rows.add("Loss", text),
+            Weight::Unproven => rows.add("PossibleLoss", text),
+            Weight::Unused | Weight::Widened => {}
             // Scripts go on only if `Breaking` is `nothing`, and these need no token.
             Weight::NotChecked => unchecked.push(format!("not checked: {text}")),
             Weight::Pending => {

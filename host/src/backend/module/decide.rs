@@ -382,7 +382,6 @@ impl Services {
         let deadline = self.evaluator.limit(context.deadline);
         let session = ClientSession { id: context.session_id, database: context.database.clone() };
         let (caller, cancel) = (context.caller.clone(), context.cancel.clone());
-        let is_http = request.is_http();
         let request = Arc::clone(request.for_sandbox());
         let size = request.size() + turn.waiting.iter().map(|other| other.size()).sum::<usize>();
         let evaluator = self.evaluator.of(&resolved.view, Some(&resolved.active))?;
@@ -416,7 +415,7 @@ impl Services {
                 if let Some((rejection, reason)) = tried.exceeded
                     && !view.builds_index(active.place())
                 {
-                    let failure = exceeded(is_http, rejection, &reason, active.limits().fuel);
+                    let failure = exceeded(rejection, &reason, active.limits().fuel);
                     result = Err(ReadError::Failure(failure));
                 }
             }

@@ -2,7 +2,7 @@
 //!
 //! A module turns failures into answers by their codes, and must take the general code 1105 for a
 //! change that may have happened. So HTTP requests get a code that says more, one that all modules
-//! know. Clients of other protocols read the message.
+//! know. Clients of other protocols read the message. A limit has the same code by each way.
 
 use std::time::Instant;
 
@@ -13,44 +13,36 @@ use crate::backend::lifecycle::reasons::sees_panics;
 use crate::session::Request;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, Rejection};
-use crate::wasm::{KEY_BYTES_MAX, REPLY_BYTES_MAX, ReadError, VALUE_BYTES_MAX, WRITTEN_ROWS_MAX};
+use crate::wasm::{ReadError, command_limits};
 
 /// Returns a failure of the host that may be gone at the next attempt, or on another frontend.
 pub fn passing(request: &Request, failure: Failure) -> Failure {
-    with_code(request.is_http(), errors::BUSY, failure)
+    with_code(request, errors::BUSY, failure)
 }
 
 /// Returns a failure that the same request would cause again.
 pub fn lasting(request: &Request, failure: Failure) -> Failure {
-    with_code(request.is_http(), errors::INVALID_ARGUMENT, failure)
+    with_code(request, errors::INVALID_ARGUMENT, failure)
 }
 
 /// Returns the failure for a command that has reached the log, and was rejected there.
 pub fn rejected(request: &Request, rejection: Rejection) -> Failure {
-    with_code(request.is_http(), code_of(rejection), rejection.failure())
-}
-
-fn code_of(rejection: Rejection) -> ErrorCode {
-    match rejection {
+    let code = match rejection {
+        Rejection::OutOfFuel | Rejection::Limit => {
+            return Failure::of(errors::TOO_LARGE, rejection.failure().message);
+        }
         Rejection::Aborted | Rejection::Malformed => errors::INVALID_ARGUMENT,
-        Rejection::OutOfFuel | Rejection::Limit => errors::TOO_LARGE,
         Rejection::ModuleChanged | Rejection::NoModule | Rejection::EntryFull => errors::BUSY,
         Rejection::Stale => errors::OUTCOME_UNKNOWN,
-    }
+    };
+    with_code(request, code, rejection.failure())
 }
 
 /// Adds the numbers of the limits that a rejection stands for. Its own words have none, because
 /// digests cover them. `fuel` is that of a command, unless the message has it already.
 pub fn with_limits(mut failure: Failure, rejection: Rejection, fuel: Option<u64>) -> Failure {
     if rejection == Rejection::Limit {
-        failure.message += &format!(
-            ". A command may write 64 MiB in {WRITTEN_ROWS_MAX} rows, with keys of {} KiB and \
-             values of {} MiB; reply with {} MiB; publish 1024 events with 1 MiB in all; and \
-             change 1024 jobs, with keys of 1 KiB and payloads of 64 KiB",
-            KEY_BYTES_MAX >> 10,
-            VALUE_BYTES_MAX >> 20,
-            REPLY_BYTES_MAX >> 20
-        );
+        failure.message += &format!(". {}", command_limits());
     } else if let (Rejection::OutOfFuel, Some(fuel)) = (rejection, fuel) {
         failure.message += &format!(". A command of this module has {fuel} units of fuel");
     }
@@ -58,10 +50,10 @@ pub fn with_limits(mut failure: Failure, rejection: Rejection, fuel: Option<u64>
 }
 
 /// Returns the failure for a command that has exceeded a limit in its trial.
-pub fn exceeded(is_http: bool, rejection: Rejection, reason: &str, fuel: u64) -> Failure {
-    let failure = with_code(is_http, code_of(rejection), rejection.failure());
-    let message = format!("{} ({reason}). Split it into smaller changes", failure.message);
-    with_limits(Failure { message, ..failure }, rejection, Some(fuel))
+pub fn exceeded(rejection: Rejection, reason: &str, fuel: u64) -> Failure {
+    let words = rejection.failure().message;
+    let message = format!("{words} ({reason}). Split it into smaller changes");
+    with_limits(Failure::of(errors::TOO_LARGE, message), rejection, Some(fuel))
 }
 
 /// Returns the failure of an evaluation that has trapped. Only some callers get a panic's text.
@@ -99,8 +91,8 @@ pub fn rendered(
     Ok(answer)
 }
 
-fn with_code(is_http: bool, code: ErrorCode, failure: Failure) -> Failure {
-    match is_http && errors::OTHER.is(&failure) {
+fn with_code(request: &Request, code: ErrorCode, failure: Failure) -> Failure {
+    match request.is_http() && errors::OTHER.is(&failure) {
         true => Failure::of(code, failure.message),
         false => failure,
     }

@@ -98,6 +98,9 @@ impl Arrival<'_> {
         let mut past = PastHealings::read(meta_dir);
         past.total += 1;
         past.times_us.push(wall_clock_us());
+        if repair.damage.part == DamagedPart::OutvotedState {
+            past.outvoted_times_us.push(wall_clock_us());
+        }
         write_note(meta_dir, Note::Healings, &past)?;
 
         let mut notice = "this frontend has healed its damaged data".to_owned();

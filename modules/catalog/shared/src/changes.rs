@@ -25,6 +25,8 @@ pub const NAME: &str = "changes";
 const LSN_AT: u32 = 0;
 /// The position of the column with the name of the object.
 const OBJECT_AT: usize = 4;
+/// The position of the column with the name that the object has now.
+pub const CURRENT_NAME_AT: usize = 6;
 /// The maximum number of rows in a page.
 const PAGE_ROWS: u32 = 500;
 /// The number of last changes that are all kept. Each takes some hundred bytes.
@@ -82,16 +84,20 @@ pub fn describe() -> Relation {
         RelationColumn::new("Action", ColumnType::Text),
         RelationColumn::constrainable("Object", ColumnType::Text),
         RelationColumn::new("Details", ColumnType::Json),
+        RelationColumn::constrainable("CurrentName", ColumnType::Text),
     ];
     Relation { name: RelationName::new(DATABASE, NAME), columns }
 }
 
 /// Returns one page, with the changes of objects that the caller sees. The cursor is the key before
-/// which the page begins.
+/// which the page begins. `wanted` has the only objects whose changes are needed, and `locate`
+/// returns the present ids and name of an object that still exists.
 pub fn scan(
     access: &Access<'_>,
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
+    wanted: Option<&[Securable]>,
+    locate: impl Fn(Securable) -> Option<(Securable, String)>,
 ) -> RelationPage {
     let low = vec![tag::CHANGES];
     let high = cursor.map_or_else(|| prefix_end(&low), <[u8]>::to_vec);
@@ -105,10 +111,19 @@ pub fn scan(
             next = None;
             break;
         }
-        if object.admits(&change.object)
-            && *seen.entry(change.on).or_insert_with(|| access.sees(change.on))
-        {
-            rows.push(row(change));
+
+        // A table keeps its id when it moves to another database, and its privileges go with it.
+        let on = change.on;
+        let is_same = |other: &Securable| (other.catalog, other.object) == (on.catalog, on.object);
+        if !object.admits(&change.object) || wanted.is_some_and(|all| !all.iter().any(is_same)) {
+            continue;
+        }
+        let (is_seen, current_name) = seen.entry(on).or_insert_with(|| match locate(on) {
+            Some((now, name)) if access.sees(now) => (true, Some(name)),
+            _ => (access.sees(on), None),
+        });
+        if *is_seen {
+            rows.push(row(change, current_name.clone()));
         }
     }
     RelationPage { rows, next }
@@ -128,7 +143,10 @@ pub fn lower_bound(constraints: &[Constraint], column: u32) -> u64 {
     constraints.iter().filter_map(bound).max().unwrap_or(0)
 }
 
-fn row(Change { at, user, object, action, details, .. }: Change) -> Row {
+fn row(
+    Change { at, user, object, action, details, .. }: Change,
+    current_name: Option<String>,
+) -> Row {
     vec![
         Value::UInt(at.lsn),
         timestamp_text(at.time_us).into(),
@@ -136,5 +154,6 @@ fn row(Change { at, user, object, action, details, .. }: Change) -> Row {
         action.into(),
         object.into(),
         details.into(),
+        current_name.into(),
     ]
 }

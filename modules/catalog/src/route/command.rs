@@ -8,6 +8,7 @@ use catalog_iceberg::state::branches::command::BranchCommand;
 use catalog_iceberg::state::holds::PinCommand;
 use catalog_iceberg::state::merge::SmallMerge;
 use catalog_iceberg::state::restore::large::LargeStep;
+use catalog_iceberg::state::rules::condition::RuleCondition;
 use catalog_iceberg::state::rules::refusals::Refused;
 use catalog_iceberg::state::webhooks::WebhookCommand;
 use quorate_guest::{Codec, DecodeError, Evaluation, Reader, Then, Writer, Writing};
@@ -77,6 +78,8 @@ commands! {
     150 = Branch(BranchCommand),
     /// The commands of one statement, with its warnings.
     170 = Batch(Batch),
+    /// Changes nothing, and fails unless a rule is as expected. It guards the rest of its batch.
+    171 = Expect(RuleCondition),
     /// The record of a refusal by a commit rule.
     181 = Refused(Refused),
     /// A step of `MEND TIMES`.

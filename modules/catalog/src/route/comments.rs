@@ -14,6 +14,10 @@ pub fn blanked(text: &str) -> Cow<'_, str> {
     let Ok(all) = tokens(text) else { return text.into() };
     let mut plain = String::with_capacity(text.len());
     for token in all {
+        // A blank would turn two minus signs into a comment.
+        if plain.ends_with("--") && plain.len() < token.start {
+            return text.into();
+        }
         let gap = text[plain.len()..token.start].bytes();
         plain.extend(gap.map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
         plain.push_str(token.text);

@@ -83,7 +83,7 @@ pub fn scan(
     }
     match (name.schema.as_str(), name.name.as_str()) {
         (SHOW, iceberg::front::upgrade::NAME) => Ok(iceberg::front::upgrade::scan(access, cursor)),
-        (DATABASE, changes::NAME) => Ok(changes::scan(access, constraints, cursor)),
+        (DATABASE, changes::NAME) => Ok(super::changes::scan(access, constraints, cursor)),
         (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => rules::relation::filtered(access, constraints, cursor),

@@ -1,7 +1,7 @@
 //! Turns a request into an answer or a command.
 
 use catalog_iceberg as iceberg;
-use catalog_iceberg::front::rules::{admission, doubts};
+use catalog_iceberg::front::rules::{admission, condition, doubts};
 use catalog_iceberg::front::{http, sql};
 use catalog_iceberg::prepare::holds::observe;
 use catalog_iceberg::state::holds::{Observed, PinCommand};
@@ -29,6 +29,12 @@ fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>
         Request::Text(text) => comments::blanked(text),
         Request::Http(_) | Request::Bytes(_) => "".into(),
     };
+    if let Request::Text(_) = request
+        && let Some((statement, clause)) = condition::split(&blanked)
+    {
+        return conditional(scope, statement, clause);
+    }
+
     // The name of the catalog, and no keyword, says that a request may change a branch.
     let on_branch = match request {
         Request::Text(text) => sql::branches::evaluate(scope, text, &blanked)?,
@@ -46,6 +52,21 @@ fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>
         return Ok(evaluation);
     }
     plain(scope, request)
+}
+
+/// Evaluates a statement that ends with a condition on a rule. `apply` checks the condition again.
+fn conditional(
+    scope: &Scope<'_>,
+    statement: &str,
+    clause: &str,
+) -> Result<Evaluation<Command>, Failure> {
+    // The statement comes first, so that only a caller with its privileges learns of the rule.
+    let evaluation = routed(scope, Request::Text(statement))?;
+    let condition = condition::read(scope, statement, clause)?;
+    condition.check(scope.store)?;
+    Ok(converted(evaluation, |command| {
+        Batch { commands: vec![condition.into(), command], warnings: Vec::new() }.into()
+    }))
 }
 
 /// Evaluates a request of the main grammar or of the REST protocol. Its command gets the warnings,

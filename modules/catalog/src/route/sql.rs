@@ -171,7 +171,8 @@ fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
 
 /// Passes on a statement about a restore.
 fn restore(scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
-    restore::large::evaluate_parsed(scope, statement, None).map(parsers::restore_command)
+    let clauses = restore::large::RestoreClauses::default();
+    restore::large::evaluate_parsed(scope, statement, clauses).map(parsers::restore_command)
 }
 
 /// Passes on a statement about maintenance.

@@ -10,7 +10,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use quorate_guest::Failure;
-use quorate_sql::{ObjectName, Token, tokens};
+use quorate_sql::{ObjectName, Token, stored_tokens};
 
 use self::scope::Scope;
 pub use self::types::Type;
@@ -135,7 +135,7 @@ pub fn outline<'a>(text: &'a str, find: Finder<'a>) -> Shape {
 }
 
 fn run<'a>(text: &'a str, find: Finder<'a>, is_outline: bool) -> Result<Analysed> {
-    let tokens = tokens(text).map_err(|error| refusal::invalid(error.to_string()))?;
+    let tokens = stored_tokens(text).map_err(|error| refusal::invalid(error.to_string()))?;
     let mut analyser = Analyser {
         text,
         tokens,

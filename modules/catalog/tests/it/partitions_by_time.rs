@@ -58,7 +58,7 @@ fn coming_partitions_appear_at_once_and_old_ones_go_at_midnight() {
     assert_eq!(names(&mut client, "t"), "p20260102 p20260103 p20260104");
     let changes = crate::client::texts(&client.harness.rows("quorate.changes", &[]).unwrap());
     assert_eq!(
-        changes[0][3..],
+        changes[0][3..6],
         [
             "alter table",
             "default_catalog.d.t",

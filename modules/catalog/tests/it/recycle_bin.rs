@@ -302,7 +302,7 @@ fn a_recovery_is_a_change_and_an_event() {
         run(&mut client, &[drop, recover]);
         let change = client.harness.rows("quorate.changes", &[]).unwrap().swap_remove(0);
         let kind = client.harness.events.last().unwrap().body[1];
-        told.push(format!("{kind} {}", texts(&[change[3..].to_vec()])[0].join(" ")));
+        told.push(format!("{kind} {}", texts(&[change[3..6].to_vec()])[0].join(" ")));
     }
     let partition = r#"1 alter table default_catalog.d.t {"recovered-partition":"q"}"#;
     let table = "3 recover table default_catalog.d.t {}";

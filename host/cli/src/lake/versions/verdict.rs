@@ -29,12 +29,12 @@ pub fn check(rows: &Rows) -> Result<(), Exit> {
     Err(Exit::new(exit::NOT_CLEAN, error))
 }
 
-/// Says which version of a branch has passed.
+/// Says which version of a branch or catalog has passed.
 pub fn tell_success(rows: &Rows) {
     if let Some(version) = rows.rows.first().and_then(|row| table::cell(rows, row, "Version")) {
         let remarks = counted(rows, ("remark", "remark")).map(|it| format!(" with {it}"));
         table::print_error(&format!(
-            "the dry run has passed{}. To merge just this state, add --if-version {version}",
+            "the dry run has passed{}. To run just this plan, add --if-version {version}",
             remarks.unwrap_or_default()
         ));
     }

@@ -1,8 +1,9 @@
 // The dialogs that change users, roles, grants and tokens.
 
 import { basic, logIn } from "../../core/login.js";
-import { objects, rows, run, session } from "../../core/server.js";
-import { name, strings, text, whole } from "../../core/sql.js";
+import { allRows, objects, rows, run, session } from "../../core/server.js";
+import { name, statements, strings, text, whole } from "../../core/sql.js";
+import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { notice } from "../../parts/basics.js";
 import { code } from "../../parts/code.js";
@@ -59,6 +60,21 @@ const CATALOG_OBJECTS = {
  */
 export const account = (user, host) => `${text(user)}@${text(host)}`;
 
+/** @param {string} identity as the server writes it */
+export function accountOf(identity) {
+  const [user, host] = strings(identity);
+  return account(user, host);
+}
+
+/**
+ * Returns the name of a user, with its host unless that is any.
+ * @param {string} identity such as `'ada'@'%'`
+ */
+export function userText(identity) {
+  const [user, host] = strings(identity);
+  return host === "%" ? user : `${user}@${host}`;
+}
+
 /** @param {string} typed `ada`, or `ada@10.1.%` */
 function typedAccount(typed) {
   const at = typed.lastIndexOf("@");
@@ -69,9 +85,46 @@ function typedAccount(typed) {
 const roleNames = async () => (await rows("SHOW ROLES").catch(() => [])).map((row) => row.Name);
 
 const userNames = async () =>
-  (await rows("SHOW USERS").catch(() => [])).map((row) =>
-    strings(row.User).join("@").replace(/@%$/, ""),
-  );
+  (await rows("SHOW USERS").catch(() => [])).map((row) => userText(row.User));
+
+/**
+ * Returns a lookup of each user's roles. Without `chosen` ones, all are active after a login.
+ * @param {AbortSignal} signal
+ */
+export async function loadRoles(signal) {
+  const [edges, choices] = await Promise.all([
+    allRows("SELECT * FROM sys.role_edges WHERE TO_USER IS NOT NULL", signal),
+    allRows("SELECT * FROM sys.default_roles", signal),
+  ]);
+  const holders = edges.map((edge) => accountOf(edge.TO_USER));
+  const chosen = new Map(choices.map((row) => [accountOf(row.USER), listed(row.ROLES)]));
+  /** @param {string} user quoted, with its host */
+  return (user) => ({
+    granted: edges.filter((_, at) => holders[at] === user).map((edge) => edge.FROM_ROLE),
+    chosen: chosen.get(user),
+  });
+}
+
+/** @param {string} roles */
+export const listed = (roles) => roles.split(", ").filter(Boolean);
+
+/**
+ * @param {string} user quoted, with its host
+ * @param {string[]} [roles] none for all, also later ones
+ */
+const setDefaults = (user, roles) =>
+  `SET DEFAULT ROLE ${roles ? roles.map(text).join(", ") || "NONE" : "ALL"} TO ${user}`;
+
+/**
+ * Runs statements in one request, up to the first error.
+ * @param {string} script
+ * @param {string} [authorization]
+ */
+async function runScript(script, authorization) {
+  const all = statements(script);
+  await run(all[all.length - 1], { settings: all.slice(0, -1), authorization });
+  return null;
+}
 
 /**
  * Asks before a statement that takes something away.
@@ -89,7 +142,8 @@ export function remove(title, words, statement, { settings, after } = {}) {
   const [verb] = title.split(" ");
   ask({
     title,
-    text: words,
+    // A privilege can be granted again, but what is dropped does not come back.
+    ...(statement.startsWith("DROP") ? { loss: () => words } : { text: words }),
     verb,
     destroys: true,
     statement: () => statement,
@@ -101,7 +155,7 @@ export function remove(title, words, statement, { settings, after } = {}) {
 
 /**
  * Returns the field for the user's password, and the header that it gives. The server lets no token
- * change the password or make a token of its own account, and the session is a token.
+ * change the password, default roles or tokens of its own account, and the session is a token.
  * @param {string} user
  * @param {(values: Values) => boolean} isOwn
  */
@@ -124,6 +178,13 @@ function proof(user, isOwn) {
 }
 
 export async function createUser() {
+  const statement = (/** @type {Values} */ { user, password, role }) => {
+    const create = `CREATE USER ${typedAccount(user)} IDENTIFIED BY ${text(password)}`;
+    // DEFAULT ROLE alone would leave each later role inactive.
+    return role
+      ? `${create} DEFAULT ROLE ${text(role)};\n${setDefaults(typedAccount(user))}`
+      : create;
+  };
   ask({
     title: "New user",
     verb: "Create user",
@@ -132,8 +193,8 @@ export async function createUser() {
       { key: "password", label: "Password", type: "password" },
       { key: "role", label: "Role", optional: true, suggestions: await roleNames() },
     ],
-    statement: ({ user, password, role }) =>
-      `CREATE USER ${typedAccount(user)} IDENTIFIED BY ${text(password)}${role && ` DEFAULT ROLE ${text(role)}`}`,
+    statement,
+    act: (values) => runScript(statement(values)),
     done: "The user was created",
   });
 }
@@ -217,7 +278,7 @@ export async function createToken(own) {
   });
 }
 
-/** @param {string} [grantee] quoted, with its keyword. Without it, the dialog asks for a group */
+/** @param {string} [grantee] a quoted role or group. Without it, the dialog asks for a group */
 export async function grantRole(grantee) {
   const group = { key: "group", label: "Group", hint: "As the tokens of the provider name it." };
   ask({
@@ -230,6 +291,85 @@ export async function grantRole(grantee) {
     statement: (values) =>
       `GRANT ${text(values.role)} TO ${grantee ?? `EXTERNAL GROUP ${text(values.group)}`}`,
     done: "The role was granted",
+  });
+}
+
+/**
+ * @typedef {object} User
+ * @property {string} name
+ * @property {string} account quoted, with its host
+ * @property {boolean} isOwn
+ * @property {string[]} granted
+ * @property {string[]} [chosen] the default roles, unless all roles are
+ */
+
+/**
+ * Grants a role, and adds it to the default roles if the user has chosen some.
+ * @param {User} user
+ */
+export async function grantActiveRole(user) {
+  const { field, authorization } = proof(user.name, () => user.isOwn && Boolean(user.chosen));
+  // The dialog plans again just before it acts, and fails if this has changed.
+  let script = "";
+  ask({
+    title: "Grant a role",
+    verb: "Grant",
+    fields: [{ key: "role", label: "Role", suggestions: await roleNames() }, field],
+    statement: ({ role }) => `GRANT ${text(role)} TO USER ${user.account}`,
+    plan: async (grant, signal, { role }) => {
+      const { chosen } = (await loadRoles(signal))(user.account);
+      const isActive = !chosen || chosen.includes(role);
+      script = isActive ? grant : `${grant};\n${setDefaults(user.account, [...chosen, role])}`;
+      return { statement: script, basis: script };
+    },
+    act: (values) => runScript(script, authorization(values)),
+    done: "The role was granted",
+  });
+}
+
+/** @param {User} user */
+export function chooseDefaultRoles({ name, account, isOwn, granted, chosen }) {
+  const [all, some] = ["All roles, also later ones", "Only the chosen roles"];
+  const { field, authorization } = proof(name, () => isOwn);
+  /** @type {Field["lines"]} */
+  const lines = (value, set) => {
+    const isChosen = (/** @type {string} */ role) => listed(value).includes(role);
+    return granted.map((role) => {
+      const toggle = () =>
+        set(granted.filter((one) => isChosen(one) !== (one === role)).join(", "));
+      return html`<label><input type="checkbox" checked=${isChosen(role)} onChange=${toggle} />${role}</label>`;
+    });
+  };
+  ask({
+    title: `Default roles of ${name}`,
+    text: "The other roles need SET ROLE in each session.",
+    verb: "Set default roles",
+    fields: [
+      {
+        key: "kind",
+        label: "Active after a login",
+        choices: [all, some],
+        value: chosen ? some : all,
+      },
+      {
+        key: "roles",
+        label: "Roles",
+        value: (chosen ?? granted).join(", "),
+        optional: true,
+        lines,
+        shown: ({ kind }) => kind === some,
+      },
+      field,
+    ],
+    authorization,
+    statement: ({ kind, roles }) => setDefaults(account, kind === some ? listed(roles) : undefined),
+    plan: async (_, signal) => {
+      const present = (await loadRoles(signal))(account);
+      const basis = JSON.stringify([present.granted, present.chosen]);
+      const isShown = basis === JSON.stringify([granted, chosen]);
+      return { basis, refusal: !isShown && "These roles have changed. Open this dialog again." };
+    },
+    done: "The default roles were set",
   });
 }
 

@@ -1,6 +1,7 @@
 // The branches of a catalog, and the bar above a branch on the page Lake.
 
-import { LIVE_MS, useLoad } from "../../core/load.js";
+import { pointInTime } from "../../core/format.js";
+import { LIVE_MS, ONCE, useLoad } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { rows } from "../../core/server.js";
@@ -10,10 +11,10 @@ import { ask } from "../../parts/ask.js";
 import { anchor, button, card, loaded, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { icon } from "../../parts/icons.js";
-import { atMoment, lakeLink } from "../lake/names.js";
+import { atMoment, lakeLink, named } from "../lake/names.js";
 import { sameView } from "../lake/travel.js";
 import { merge } from "./merge.js";
-import { ifVersion } from "./pairs.js";
+import { branchNamed, ifVersion } from "./pairs.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -23,21 +24,25 @@ import { ifVersion } from "./pairs.js";
  * @param {AbortSignal} signal
  */
 function branchesOf(catalog, signal) {
-  const statement = `SELECT * FROM quorate.branches WHERE \`Catalog\` = ${text(catalog)}`;
+  const statement = `SELECT * FROM quorate.branches WHERE ${named({ Catalog: catalog })}`;
   return rows(statement, signal);
 }
 
 /**
- * Finds out whether a name such as `lake@dev` is a branch. A tag has the same form.
+ * Returns the version of a branch such as `lake@dev`, or the empty text. A tag has the same form.
  * @param {string} [catalog]
  */
-export function useIsBranch(catalog = "") {
+export function useBranchVersion(catalog = "") {
   const { present, moment } = momentOf(catalog);
-  const state = useLoad(catalog, async (signal) => {
-    const all = moment ? await branchesOf(present, signal) : [];
-    return all.some((row) => row.Catalog === present && row.Name === moment);
-  });
-  return moment ? state : { data: false };
+  const state = useLoad(
+    catalog,
+    async (signal) => {
+      const all = moment ? await branchesOf(present, signal) : [];
+      return all.find((row) => row.Catalog === present && row.Name === moment)?.Version ?? "";
+    },
+    ONCE,
+  );
+  return moment ? state : { data: "" };
 }
 
 /** @param {string} catalog */
@@ -52,7 +57,7 @@ function create(catalog) {
         key: "moment",
         label: "Begin at",
         optional: true,
-        hint: "A tag, a catalog version such as 1:4711, or a time. The default is now.",
+        hint: "A tag, a catalog version such as 1:4711, or a time with its zone. The default is now.",
       },
       {
         key: "expiry",
@@ -62,7 +67,7 @@ function create(catalog) {
       },
     ],
     statement: ({ branch, moment, expiry }) =>
-      `CREATE BRANCH ${name(branch)} ON CATALOG ${name(catalog)}${moment && ` AS OF ${text(moment)}`} ` +
+      `CREATE BRANCH ${name(branch)} ON CATALOG ${name(catalog)}${moment && ` AS OF ${text(pointInTime(moment))}`} ` +
       `PROPERTIES ${properties({ "expire-after": expiry })}`,
     done: "The branch was created",
   });
@@ -76,9 +81,8 @@ function create(catalog) {
 function drop(catalog, branch, version) {
   ask({
     title: `Drop the branch ${branch}?`,
-    text: "Its unmerged changes are lost for good. Merged changes stay in main.",
+    loss: () => "Its unmerged changes are lost for good. Merged changes stay in main.",
     verb: "Drop branch",
-    destroys: true,
     statement: () => `DROP BRANCH ${name(branch)} ON CATALOG ${name(catalog)}${ifVersion(version)}`,
     done: "The branch was dropped",
   });
@@ -87,18 +91,26 @@ function drop(catalog, branch, version) {
 /**
  * @param {string} catalog
  * @param {string} branch
+ * @param {() => void} open opens the dialog of the merge
  */
-const review = (catalog, branch) => [
+const review = (catalog, branch, open) => [
   html`<a class="button small" href=${link(["branches"], { catalog, branch })}>Compare</a>`,
-  button("Merge…", () => merge(catalog, branch), "small"),
+  button("Merge…", open, "small"),
 ];
 
 /** @param {{catalog: string}} props */
 export function BranchesOf({ catalog }) {
   const mayManage = may("ALTER", [catalog]) || may("CREATE BRANCH", [catalog]);
-  const acts = (/** @type {Row} */ { Name, Version }) => [
-    review(catalog, Name),
-    mayManage && button("Drop", () => drop(catalog, Name, Version), "small danger"),
+  // The list shows no change, so the dialog is the review, and it begins with the newest version.
+  const mergeNewest = async (/** @type {Row} */ row) => {
+    const newest = await branchNamed(catalog, row.Name, AbortSignal.timeout(LIVE_MS)).catch(
+      () => row,
+    );
+    merge(catalog, row.Name, newest.Version);
+  };
+  const acts = (/** @type {Row} */ row) => [
+    review(catalog, row.Name, () => mergeNewest(row)),
+    mayManage && button("Drop", () => drop(catalog, row.Name, row.Version), "small danger"),
   ];
   const state = useLoad(catalog, (signal) => branchesOf(catalog, signal), 5 * LIVE_MS);
   const list = loaded(state, (all) =>
@@ -120,14 +132,17 @@ export function BranchesOf({ catalog }) {
   return card({ title: catalog, note, actions }, list);
 }
 
-/** @param {string} catalog such as `lake@dev` */
-export function branchBar(catalog) {
+/**
+ * @param {string} catalog such as `lake@dev`
+ * @param {string} version no part of the page is older than this version of the branch
+ */
+export function branchBar(catalog, version) {
   const { present, moment: branch } = momentOf(catalog);
   return html`<section class="notice info moment" aria-label="Branch">
     ${icon("branch")}
     <div>This is the branch <b>${branch}</b> of ${present}. Engines and SQL can change it.</div>
     <span class="actions">
-      ${review(present, branch)}
+      ${review(present, branch, () => merge(present, branch, version))}
       <a class="button small" href=${sameView(present, "")}>Back to ${present}</a>
     </span>
   </section>`;

@@ -1,7 +1,7 @@
 // The column of a list of changes that has the numbers of added and deleted rows.
 
 import { count } from "../../core/format.js";
-import { useLoad } from "../../core/load.js";
+import { ONCE, useLoad } from "../../core/load.js";
 import { reason } from "../../core/server.js";
 import { html, useState } from "../../core/view.js";
 import { badge, button } from "../../parts/basics.js";
@@ -18,8 +18,10 @@ const waiting = () => html`<span class="muted" aria-busy="true">…</span>`;
 function Counts({ pair, isEager }) {
   const [isAsked, setAsked] = useState(false);
   const runs = isEager || isAsked;
-  const { data, error } = useLoad(versionOf(pair) + runs, async (signal) =>
-    runs ? inTurn(await statesOf(pair, signal), undefined, signal) : undefined,
+  const { data, error } = useLoad(
+    versionOf(pair) + runs,
+    async (signal) => (runs ? inTurn(await statesOf(pair, signal), undefined, signal) : undefined),
+    ONCE,
   );
   if (!runs) return button("Count", () => setAsked(true), "small");
   if (error) return unknown(error);

@@ -1,14 +1,13 @@
 // The diffs of tables and views, each in a card. The browser reads the rows that differ.
 
-import { count, counted } from "../../core/format.js";
-import { useLoad } from "../../core/load.js";
+import { count, counted, difference } from "../../core/format.js";
+import { ONCE, useLoad } from "../../core/load.js";
 import { Refusal, reason } from "../../core/server.js";
 import { html, useState } from "../../core/view.js";
 import { metadataDiff, viewDiff } from "../../iceberg/diff-metadata.js";
 import { badge, button, card, empty, loaded, mono, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { definition } from "../lake/definition.js";
-import { definitionDifference } from "./change.js";
 import { withoutInherited } from "./diff-guards.js";
 import { incomplete } from "./diff-incomplete.js";
 import { DIFFS_PER_STEP, inTurn, statesOf, versionOf, viewsOf } from "./diff-load.js";
@@ -21,12 +20,32 @@ import { KINDS, nameOf, seemsEmptied } from "./pairs.js";
 
 const FORBIDDEN = 403;
 
+/**
+ * @param {string} before
+ * @param {string} after
+ * @param {boolean} [isExact] see {@link difference}
+ */
+export function definitionDifference(before, after, isExact) {
+  const lines = difference(before, after, isExact);
+  if (lines.every(({ sign }) => sign === " ")) return empty("The definition stayed the same.");
+  const drawn = lines.map(({ sign, line }) => {
+    const Tag = { "+": "ins", "-": "del", " ": "span" }[sign];
+    return html`<${Tag}>${sign} ${line}<//>`;
+  });
+  return html`<pre class="difference">${drawn}</pre>`;
+}
+
 /** @param {{sides: Pair["sides"]}} props */
 export function Definitions({ sides }) {
-  const state = useLoad("definitions", (signal) =>
-    Promise.all(
-      sides.map((one) => (one ? definition(one.names, signal, one.row.TABLE_TYPE === "VIEW") : "")),
-    ),
+  const state = useLoad(
+    "definitions",
+    (signal) =>
+      Promise.all(
+        sides.map((one) =>
+          one ? definition(one.names, signal, one.row.TABLE_TYPE === "VIEW") : "",
+        ),
+      ),
+    ONCE,
   );
   return loaded(state, ([old, fresh]) => definitionDifference(old, fresh));
 }
@@ -92,7 +111,11 @@ function changeList(changes) {
 /** @param {{states: (State | undefined)[], pair: Pair, scope: Scope}} props */
 function Content({ states, pair, scope }) {
   const [key, setKey] = useState(/** @type {string[] | undefined} */ (undefined));
-  const state = useLoad(JSON.stringify([states, key]), (signal) => inTurn(states, key, signal));
+  const state = useLoad(
+    JSON.stringify([states, key]),
+    (signal) => inTurn(states, key, signal),
+    ONCE,
+  );
   const changes = metadataChanges(withoutInherited(metadataDiff(...states), pair, scope));
   const summary = (/** @type {RowDiff} */ found) => {
     if (found.added === 0 && found.deleted === 0 && !found.problem) {
@@ -131,7 +154,7 @@ function notLoaded(kind, error) {
 
 /** @param {{pair: Pair, scope: Scope}} props */
 function OfView({ pair, scope }) {
-  const state = useLoad(versionOf(pair), (signal) => viewsOf(pair, signal));
+  const state = useLoad(versionOf(pair), (signal) => viewsOf(pair, signal), ONCE);
   if (state.error) return notLoaded("view", state.error);
   return loaded(state, ([old, fresh]) => {
     if (!fresh) return html`<${Definitions} sides=${pair.sides} />`;
@@ -151,7 +174,7 @@ function OfView({ pair, scope }) {
 
 /** @param {{pair: Pair, scope: Scope}} props */
 function OfTable({ pair, scope }) {
-  const state = useLoad(versionOf(pair), (signal) => statesOf(pair, signal));
+  const state = useLoad(versionOf(pair), (signal) => statesOf(pair, signal), ONCE);
   if (state.error) return notLoaded("table", state.error);
   return loaded(state, (all) => html`<${Content} states=${all} pair=${pair} scope=${scope} />`);
 }

@@ -4,10 +4,11 @@ import { count, counted } from "../../core/format.js";
 import { LIVE_MS, useLoad } from "../../core/load.js";
 import { link } from "../../core/route.js";
 import { lsnOf, objects, read, rows } from "../../core/server.js";
-import { containing, name, text } from "../../core/sql.js";
+import { containing, name } from "../../core/sql.js";
 import { html, useRef, useState } from "../../core/view.js";
 import { anchor, badge, button, loaded, muted, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
+import { named } from "../lake/names.js";
 import { folded, unfolded } from "./folds.js";
 import { actionOf, catalogOf, details, summary } from "./reading.js";
 
@@ -60,7 +61,12 @@ async function latest(wanted, last, signal, size = last?.size ?? wanted.limit + 
   const { conditions, limit, linesOf } = wanted;
   const where = [`Lsn > ${last?.lsn ?? 0}`, ...conditions].join(" AND ");
   const result = await read(`SELECT * FROM quorate.changes WHERE ${where} LIMIT ${size}`, signal);
-  const changes = [...objects(result), ...(last?.changes ?? [])].slice(0, size);
+  const fresh = objects(result);
+  // Any other change than a new snapshot may have renamed or dropped the objects of older ones.
+  if (last && fresh.some((change) => !details(change)["snapshot-id"]))
+    return latest(wanted, undefined, signal, size);
+
+  const changes = [...fresh, ...(last?.changes ?? [])].slice(0, size);
   const isShort = changes.length === size && linesOf(changes).length <= limit;
   if (isShort && size < limit * CHANGES_PER_LINE)
     return latest(wanted, undefined, signal, size * 4);
@@ -112,15 +118,15 @@ function Lines({ lines, tags, none }) {
  * @param {object} props
  * @param {number} props.size the number of lines that are shown at first
  * @param {boolean} [props.isFixed] true if older changes are not offered
- * @param {string} [props.exactly] the name of the only object
+ * @param {string} [props.exactly] the current name of the only object
  * @param {string} [props.object] a part of the names of the objects
  * @param {string} [props.user] a part of the names of the users
  */
 export function Feed({ size, isFixed, exactly, object, user }) {
   const [limit, setLimit] = useState(size);
   const conditions = [
-    exactly && `Object = ${text(exactly)}`,
-    object && `Object LIKE ${containing(object)}`,
+    exactly && named({ CurrentName: exactly }),
+    object && `(Object LIKE ${containing(object)} OR CurrentName LIKE ${containing(object)})`,
     user && `\`User\` LIKE ${containing(user)}`,
   ].filter(Boolean);
   const linesOf = exactly || object ? unfolded : folded;

@@ -1,7 +1,7 @@
 // The differences between a branch and main, and the merge that publishes them.
 
-import { count, counted } from "../../core/format.js";
-import { useLoad } from "../../core/load.js";
+import { count, counted, rowCount } from "../../core/format.js";
+import { ONCE, useLoad } from "../../core/load.js";
 import { objects, read } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
@@ -96,12 +96,10 @@ function columns(catalog, branch) {
 /**
  * @param {string} catalog
  * @param {string} branch
- * @param {string} [version] makes the pairs load again
+ * @param {AbortSignal} signal
  */
-const usePairs = (catalog, branch, version) =>
-  useLoad(JSON.stringify([catalog, branch, version]), async (signal) =>
-    pairs(await statesOfBranch(catalog, branch, signal), signal),
-  );
+const pairsOfBranch = async (catalog, branch, signal) =>
+  pairs(await statesOfBranch(catalog, branch, signal), signal);
 
 /**
  * Returns the columns for the changes of a branch, with the numbers of their diffs.
@@ -124,19 +122,34 @@ function withCounts({ verdict, ...others }, planned, { data, error }) {
   return [...Object.values(others), countsColumn(tables, pairOf), verdict];
 }
 
-/** @param {{catalog: string, branch: string, planned: Row[]}} props */
-function Planned({ catalog, branch, planned }) {
-  const all = withCounts(columns(catalog, branch), planned, usePairs(catalog, branch));
-  const none = "The branch has no change that you may see. A merge brings it up to date.";
-  return html`<div class="merge">${grid(planned, all, none)}</div>`;
+/**
+ * Says what a merge takes from main. Rows are compared with the branch's base, because main keeps
+ * those that it has appended since.
+ * @param {Row[]} planned
+ * @param {Pair[]} paired
+ */
+function lossesOf(planned, paired) {
+  const ends = /** @type {Record<string, string>} */ ({ drop: "dropped", replace: "replaced" });
+  const ended = planned
+    .filter((row) => ends[row.Change])
+    .map((row) => `The ${row.Kind} ${namesOf(row).join(".")} is ${ends[row.Change]} in main.`);
+  const shrunk = paired.flatMap(({ kind, name, sides }) => {
+    const [old, fresh] = sides.map((one) => Number(one?.row.TABLE_ROWS || Number.NaN));
+    return kind !== "Replaced" && fresh < old
+      ? [
+          `${name} loses ${rowCount(old - fresh, sides[1]?.row.ROWS_EXACT)} of ${counted(old, "row")}.`,
+        ]
+      : [];
+  });
+  return [...ended, ...shrunk];
 }
 
 /**
  * @param {string} catalog
  * @param {string} branch
- * @param {string} [reviewed] the version whose diff the page shows
+ * @param {string} version the version of the branch that the user has seen
  */
-export function merge(catalog, branch, reviewed) {
+export function merge(catalog, branch, version) {
   ask({
     title: `Merge ${branch} into ${catalog}`,
     text:
@@ -151,19 +164,32 @@ export function merge(catalog, branch, reviewed) {
       },
     ],
     statement: ({ appends }) =>
-      mergeOf(catalog, branch) + (appends === ALWAYS ? " WITH APPENDS" : ""),
-    plan: async (merging, signal) => {
-      const version = reviewed ?? (await branchNamed(catalog, branch, signal)).Version;
-      const statement = merging + ifVersion(version);
+      mergeOf(catalog, branch) + (appends === ALWAYS ? " WITH APPENDS" : "") + ifVersion(version),
+    plan: async (statement, signal) => {
+      // The plan comes last. It fails if the pairs are those of a later version.
+      /** @type {Pairs} */
+      const paired = await pairsOfBranch(catalog, branch, signal).then(
+        (data) => ({ data }),
+        (error) => ({ error }),
+      );
       const plan = await read(`EXPLAIN ${statement}`, signal);
       const { ofBranch, ofLake } = sides(plan);
+      const all = withCounts(columns(catalog, branch), ofBranch, paired);
+      const none = "The branch has no change that you may see. A merge brings it up to date.";
       const behind = `Main has changed ${counted(ofLake.length, "other object")} since the branch began.`;
       const view = [
         warnings(plan),
-        html`<${Planned} catalog=${catalog} branch=${branch} planned=${ofBranch} />`,
+        html`<div class="merge">${grid(ofBranch, all, none)}</div>`,
         ofLake.length > 0 && notice("info", behind),
       ];
-      return { view, statement, allows: !ofBranch.some(stops) };
+      const stopped = ofBranch.filter(stops).length;
+      return {
+        view,
+        refusal:
+          stopped > 0 &&
+          `The merge would fail for ${counted(stopped, "object")}. The list begins with the reasons.`,
+        losses: lossesOf(ofBranch, paired.data ?? []),
+      };
     },
     done: "Merged",
     result: (result) => {
@@ -221,17 +247,25 @@ export function BranchDifferences({ catalog, branch }) {
   const [statement, place] = [`EXPLAIN ${mergeOf(catalog, branch)}`, atMoment(catalog, branch)];
   // The version is read first, so that nothing on the page is older. With the version, the plan
   // also has a conflict wherever main would get something else than the diffs show.
-  const state = useLoad(statement, async (signal) => {
-    const { Version } = await branchNamed(catalog, branch, signal);
-    return { version: Version, plan: await read(statement + ifVersion(Version), signal) };
-  });
+  const state = useLoad(
+    statement,
+    async (signal) => {
+      const { Version } = await branchNamed(catalog, branch, signal);
+      return { version: Version, plan: await read(statement + ifVersion(Version), signal) };
+    },
+    ONCE,
+  );
   const all = columns(catalog, branch);
-  const paired = usePairs(catalog, branch, state.data?.version);
-  const actions = [
-    html`<a class="button" href=${lakeLink(place)}>Browse</a>`,
-    button("Merge…", () => merge(catalog, branch, state.data?.version), "primary"),
-  ];
-  return loaded(state, ({ plan }) => {
+  const paired = useLoad(
+    `${statement} ${state.data?.version}`,
+    (signal) => pairsOfBranch(catalog, branch, signal),
+    ONCE,
+  );
+  return loaded(state, ({ version, plan }) => {
+    const actions = [
+      html`<a class="button" href=${lakeLink(place)}>Browse</a>`,
+      button("Merge…", () => merge(catalog, branch, version), "primary"),
+    ];
     const { ofBranch, ofLake } = sides(plan);
     return [
       warnings(plan),

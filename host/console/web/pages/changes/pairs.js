@@ -2,7 +2,7 @@
 
 import { allRows, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
-import { atMoment } from "../lake/names.js";
+import { atMoment, named } from "../lake/names.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -108,12 +108,9 @@ export async function pairs(catalogs, signal) {
  * @param {boolean} [isView] asks for views instead
  */
 export async function tablesNamed([catalog, database, table], signal, isView = false) {
-  const where = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
+  const where = `WHERE ${named({ TABLE_SCHEMA: database, TABLE_NAME: table })}`;
   return (await tablesAt(catalog, where, signal)).filter(
-    ({ row }) =>
-      row.TABLE_SCHEMA === database &&
-      row.TABLE_NAME === table &&
-      (row.TABLE_TYPE === "VIEW") === isView,
+    ({ row }) => (row.TABLE_TYPE === "VIEW") === isView,
   );
 }
 
@@ -124,14 +121,14 @@ export async function tablesNamed([catalog, database, table], signal, isView = f
  * @param {AbortSignal} signal
  */
 export async function pairOf(catalogs, [own, database, table], signal) {
-  const named = async (/** @type {string} */ catalog) =>
+  const tableIn = async (/** @type {string} */ catalog) =>
     (await tablesNamed([catalog, database, table], signal)).at(0);
-  const known = await named(own);
+  const known = await tableIn(own);
   if (!known) throw new Error(`There is no table ${database}.${table} in ${own}.`);
   const find = async (/** @type {string} */ catalog) => {
     if (catalog === own) return known;
     const [same] = await tablesAt(catalog, `WHERE TABLE_ID = ${BigInt(idOf(known))}`, signal);
-    return (await named(catalog)) ?? same;
+    return (await tableIn(catalog)) ?? same;
   };
   return pair(await find(catalogs[0]), await find(catalogs[1]));
 }
@@ -162,9 +159,9 @@ export async function branchNamed(catalog, branch, signal) {
 
 /**
  * Returns the clause that ties a statement to the version that the page has shown.
- * @param {string} version
+ * @param {string} [version] the catalog of the last release has none for restores and rules
  */
-export const ifVersion = (version) => ` IF VERSION ${text(version)}`;
+export const ifVersion = (version) => (version ? ` IF VERSION ${text(version)}` : "");
 
 /**
  * Tells whether a table has lost all rows by its metadata, whose numbers can be estimates.

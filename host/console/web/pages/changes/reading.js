@@ -43,12 +43,14 @@ export const catalogOf = (change) => change.Object.split(/[.@]/)[0];
 
 /**
  * Returns the action of a change. Iceberg calls the snapshot of a compaction `replace`, but a
- * replaced table or view has this action too.
+ * replaced table or view has this action too. A stored change from 0.6.0 has the action of its last
+ * snapshot, which is an append also after a delete.
  * @param {Row} change
  */
 export function actionOf(change) {
-  const isCompaction = change.Action === "replace" && details(change).operation === "replace";
-  return isCompaction ? "compaction" : change.Action;
+  const { operation, "deleted-rows": deleted } = details(change);
+  if (change.Action === "append" && Number(deleted) > 0) return "overwrite";
+  return change.Action === "replace" && operation === "replace" ? "compaction" : change.Action;
 }
 
 /**
@@ -96,6 +98,8 @@ function rowsOf(change) {
 export function summary(change, tags) {
   const all = details(change);
   const list = (/** @type {string} */ key) => [all[key]].flat().join(", ");
+  // The change of a tag or a branch has the current name of its catalog.
+  const isRenamed = change.CurrentName?.includes(".") && change.CurrentName !== change.Object;
   const parts = [
     // The text of a warning has the name already.
     all.rule && change.Action !== "rule warning" && `rule ${all.rule}`,
@@ -103,6 +107,7 @@ export function summary(change, tags) {
     all["removed-snapshots"] && `removed ${counted(list("removed-snapshots"), "snapshot")}`,
     ...Object.entries(LISTS).map(([key, words]) => all[key] && `${words} ${list(key)}`),
     all["old-name"] && `was ${all["old-name"]}`,
+    isRenamed && `now called ${change.CurrentName}`,
     all.moment &&
       `${change.Action.endsWith(" branch") ? "begun at" : "to"} ${pointOf(change, tags)}`,
     all["changed-properties"] &&

@@ -1,12 +1,12 @@
 // Tags and the recycle bin, and the ways back that they offer.
 
-import { count, counted } from "../../core/format.js";
+import { count, counted, pointInTime, zoned } from "../../core/format.js";
 import { LIVE_MS, useLoad, useRows } from "../../core/load.js";
 import { may, TO_RESTORE } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html, useState } from "../../core/view.js";
-import { ask, undoable, warnings } from "../../parts/ask.js";
+import { ask, CONFLICT, undoable, warnings } from "../../parts/ask.js";
 import {
   anchor,
   badge,
@@ -22,10 +22,10 @@ import {
 } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { setProperty } from "../lake/definition.js";
-import { atMoment, databases, icebergCatalogs, kindOf, lakeLink } from "../lake/names.js";
+import { atMoment, databases, icebergCatalogs, kindOf, lakeLink, tableRow } from "../lake/names.js";
 import { Diffs } from "./diff.js";
 import { actionBadge } from "./feed.js";
-import { nameOf, pairs } from "./pairs.js";
+import { ifVersion, nameOf, pairs } from "./pairs.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -44,27 +44,43 @@ function RestoreDiffs({ states, planned }) {
 }
 
 /**
+ * Says what a restore takes from an object.
+ * @param {Row} row of the plan
+ */
+function lossOf({ Object: object, Type, Change, RowsNow, RowsThen }) {
+  if (Change === "drop") return [`The ${Type} ${object} is dropped.`];
+  const lost = RowsThen ? Number(RowsNow) - Number(RowsThen) : 0;
+  if (lost > 0) return [`${object} loses ${count(lost)} of ${counted(RowsNow, "row")}.`];
+  return Change === "bring back" ? [] : [`The ${Type} ${object} loses its later changes.`];
+}
+
+/**
  * @param {string} statement
  * @param {string[]} states the catalog now, and at the point in time of the restore
  * @param {AbortSignal} signal
  */
 async function plan(statement, states, signal) {
   const result = await read(`EXPLAIN ${statement}`, signal);
-  const list = grid(
-    objects(result),
-    [
-      ["Object", (row) => row.Object, "name"],
-      ["Change", (row) => actionBadge(row.Change)],
-      ["Rows now", (row) => count(row.RowsNow), "number"],
-      ["Rows then", (row) => count(row.RowsThen), "number"],
-      ["Details", (row) => muted(row.Details), "wide"],
-    ],
-    "Nothing would change.",
-  );
-  const planned = objects(result).map((row) => row.Object);
-  const allows = planned.length > 0;
-  const diffs = allows && html`<${RestoreDiffs} states=${states} planned=${planned} />`;
-  return { view: [list, warnings(result), diffs], allows };
+  const all = objects(result);
+  const list = grid(all, [
+    ["Object", (row) => row.Object, "name"],
+    ["Change", (row) => actionBadge(row.Change)],
+    ["Rows now", (row) => count(row.RowsNow), "number"],
+    ["Rows then", (row) => count(row.RowsThen), "number"],
+    ["Details", (row) => muted(row.Details), "wide"],
+  ]);
+  const failure = result.warning_codes?.[0] === CONFLICT && result.warnings.shift();
+  const impossible = all.find((row) => row.Change === "impossible");
+  const diffs = html`<${RestoreDiffs} states=${states} planned=${all.map((row) => row.Object)} />`;
+  return {
+    view: all.length > 0 && [list, warnings(result), diffs],
+    refusal:
+      failure ||
+      (impossible && `${impossible.Object} cannot be restored: ${impossible.Details}`) ||
+      (all.length === 0 && "Nothing would change."),
+    losses: all.flatMap(lossOf),
+    statement: statement + ifVersion(all[0]?.Version),
+  };
 }
 
 /**
@@ -76,7 +92,7 @@ export async function restore(names, moment) {
   const [catalog] = names;
   const signal = AbortSignal.timeout(SUGGESTIONS_MS);
   const tags = await rows(`SHOW TAGS FROM ${name(catalog)}`, signal).catch(() => []);
-  const hint = "A tag, a catalog version such as 1:4711, or a time such as 2026-12-01T00:00:00Z";
+  const hint = "A tag, a catalog version such as 1:4711, or a time such as 2026-12-01 08:00:00 UTC";
   /** @type {import("../../parts/ask.js").Field[]} */
   const fields = [
     {
@@ -95,14 +111,13 @@ export async function restore(names, moment) {
     title: `Restore ${names.join(".")}`,
     text: "Stop the job that did the damage first. A restore is a new change, so it can be undone.",
     verb: "Restore",
-    destroys: true,
     fields,
     statement: (values) => {
       const all = values.database ? [catalog, values.database] : names;
-      return `RESTORE ${kindOf(all)} ${name(...all)} TO ${text(values.moment)}`;
+      return `RESTORE ${kindOf(all)} ${name(...all)} TO ${text(pointInTime(values.moment))}`;
     },
     plan: (statement, signal, values) =>
-      plan(statement, [catalog, atMoment(catalog, values.moment)], signal),
+      plan(statement, [catalog, atMoment(catalog, pointInTime(values.moment))], signal),
     done: "Restored",
     result: (result) => {
       const [row] = objects(result);
@@ -125,15 +140,22 @@ function createTag(catalog) {
 
 /**
  * @param {string} catalog
- * @param {string} tag
+ * @param {Row} tag
  */
-function dropTag(catalog, tag) {
+function dropTag(catalog, { Tag, Position }) {
   ask({
-    title: `Drop the tag ${tag}?`,
-    text: "Its readers fail, and files that only this tag keeps can be deleted.",
+    title: `Drop the tag ${Tag}?`,
+    loss: () => "Its readers fail, and files that only this tag keeps can be deleted.",
     verb: "Drop tag",
-    destroys: true,
-    statement: () => `DROP TAG ${name(tag)} ON CATALOG ${name(catalog)}`,
+    statement: () => `DROP TAG ${name(Tag)} ON CATALOG ${name(catalog)}`,
+    plan: async (_, signal) => {
+      const all = await rows(`SHOW TAGS FROM ${name(catalog)}`, signal);
+      const basis = all.find((row) => row.Tag === Tag)?.Position ?? "";
+      return {
+        basis,
+        refusal: basis !== Position && "The tag was dropped or made again meanwhile.",
+      };
+    },
     done: "The tag was dropped",
   });
 }
@@ -141,22 +163,22 @@ function dropTag(catalog, tag) {
 /** @param {Row} [history] a row of quorate.history */
 export function retention(history) {
   return history?.RetainedSince
-    ? `Each point in time is kept for ${history.Retention}. The oldest is from ${history.RetainedSince}.`
+    ? `Each point in time is kept for ${history.Retention}. The oldest is from ${zoned(history.RetainedSince)}.`
     : "Only the points in time that have a tag are kept.";
 }
 
 /** @param {{catalog: string, history?: Row}} props */
 function TagsOf({ catalog, history }) {
-  const acts = (/** @type {Row} */ { Tag }) => [
-    may(TO_RESTORE, [catalog]) && button("Restore…", () => restore([catalog], Tag), "small"),
-    may("ALTER", [catalog]) && button("Drop", () => dropTag(catalog, Tag), "small danger"),
+  const acts = (/** @type {Row} */ row) => [
+    may(TO_RESTORE, [catalog]) && button("Restore…", () => restore([catalog], row.Tag), "small"),
+    may("ALTER", [catalog]) && button("Drop", () => dropTag(catalog, row), "small danger"),
   ];
   const list = loaded(useRows(`SHOW TAGS FROM ${name(catalog)}`, 5 * LIVE_MS), (all) =>
     grid(
       all,
       [
         ["Tag", (row) => anchor(row.Tag, lakeLink(atMoment(catalog, row.Tag)))],
-        ["Time", (row) => row.Time, "minor"],
+        ["Time", (row) => zoned(row.Time), "minor"],
         ["Catalog version", (row) => mono(row.Position)],
         ["Created by", (row) => row.User, "wide minor"],
         ["", acts, "actions"],
@@ -219,24 +241,21 @@ function recover(entry) {
     plan: async (_, signal) => {
       const dropped = (await rows("SHOW CATALOG RECYCLE BIN", signal)).filter(isSame);
       const last = dropped.sort((a, b) => a.DropTime.localeCompare(b.DropTime)).at(-1);
-      if (!last) return { view: empty("It can no longer be recovered."), allows: false };
-      const from = name(Catalog, "information_schema", "tables");
-      const where = `TABLE_SCHEMA = ${text(Database)} AND TABLE_NAME = ${text(Name)}`;
-      const present = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${where}`, signal);
+      if (!last) return { refusal: "It can no longer be recovered." };
       const isTable = Type === "Table" || Type === "View";
-      const isTaken = isTable && present.some((row) => row.TABLE_NAME === Name);
+      const isTaken = isTable && (await tableRow([Catalog, Database, Name], signal)) !== undefined;
       const content = Catalog === "default_catalog" ? "definitions" : "snapshots";
       const view = [
         facts([
           ["Comes back as", `${placeOf(entry)}.${Name}`],
           ["With", `its ${content}, properties and privileges`],
-          ["Dropped", `${last.DropTime} by ${last.User}`],
+          ["Dropped", `${zoned(last.DropTime)} by ${last.User}`],
         ]),
         dropped.length > 1 &&
           notice("info", `This is the last of ${dropped.length} that had this name.`),
-        isTaken && notice("bad", "Another table has this name now. Rename that one first."),
       ];
-      return { view, allows: !isTaken };
+      const refusal = isTaken && "Another table has this name now. Rename that one first.";
+      return { view, refusal, basis: `${dropped.length} ${last.DropTime}` };
     },
     done: `${Name} was recovered`,
   });

@@ -14,9 +14,8 @@ import { grid } from "../../parts/grid.js";
 function drop(row) {
   ask({
     title: `Drop the webhook ${row.Name}?`,
-    text: "Events that still wait are not sent.",
+    loss: () => "Events that still wait are never sent.",
     verb: "Drop webhook",
-    destroys: true,
     statement: () => `DROP WEBHOOK ${name(row.Name)}`,
     done: "The webhook was dropped",
   });

@@ -2,7 +2,7 @@
 
 import { useLoad } from "../../core/load.js";
 import { may } from "../../core/rights.js";
-import { isDenied, read, rows } from "../../core/server.js";
+import { isDenied, Refusal, read, rows } from "../../core/server.js";
 import { name, properties, propertiesOf, strings, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
@@ -12,7 +12,7 @@ import { grid } from "../../parts/grid.js";
 import { grantOn } from "../access/actions.js";
 import { bindRule, checkRule } from "../modules/rules.js";
 import { rowCheck } from "../rules/kinds.js";
-import { INTERNAL, kindOf } from "./names.js";
+import { checkRetention, INTERNAL, kindOf, named } from "./names.js";
 
 /**
  * Returns the answer to SHOW CREATE.
@@ -29,9 +29,68 @@ export async function definition(names, signal, isView) {
 }
 
 /**
+ * Returns the catalog, the databases and the table whose rules concern an object, the widest first.
+ * @param {string[]} names
+ */
+function places([catalog, database, table]) {
+  const levels = database?.split(".") ?? [];
+  const around = levels.map((_, at) => [catalog, levels.slice(0, at + 1).join(".")]);
+  return [[catalog], ...around, ...(table === undefined ? [] : [[catalog, database, table]])];
+}
+
+/**
+ * Returns the built-in rules that apply to an object, each with the nearest place that sets it.
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ * @param {boolean} [isView]
+ */
+export async function builtInRules(names, signal, isView) {
+  /** @type {Map<string, {value: string, on: string}>} */
+  const nearest = new Map();
+  let isWhole = true;
+  for (const place of places(names)) {
+    const source = await definition(place, signal, isView && place.length === 3).catch((error) => {
+      // A name with a dot need not have a database around it.
+      if (!(error instanceof Refusal)) throw error;
+      isWhole &&= !isDenied(error);
+      return "";
+    });
+    for (const [rule, value] of propertiesOf(source).filter(([key]) => key.startsWith("rule."))) {
+      nearest.set(rule, { value, on: place.join(".") });
+    }
+  }
+  return { nearest, isWhole };
+}
+
+/**
+ * @param {string[]} names
+ * @param {string} key
+ * @param {string} value
+ */
+export const setting = (names, key, value) =>
+  `ALTER ${kindOf(names)} ${name(...names)} SET ${properties({ [key]: value })}`;
+
+/**
+ * Reads the present value of a property, and returns a plan that replaces only that value.
+ * @param {string[]} names
+ * @param {string} key
+ * @param {string} value
+ * @param {AbortSignal} signal
+ * @param {string} [present] the value, if the caller has read it
+ */
+export async function replacing(names, key, value, signal, present) {
+  const basis = present ?? new Map(propertiesOf(await definition(names, signal))).get(key) ?? "";
+  // Only rules have a condition in SQL, and the catalog of the last release has none.
+  const { columns } = await read("SELECT * FROM quorate.commit_rules LIMIT 0", signal);
+  const hasCondition = key.startsWith("rule.") && columns.some((one) => one.name === "Version");
+  const condition = hasCondition ? ` IF ${properties({ [key]: basis })}` : "";
+  return { basis, statement: setting(names, key, value) + condition };
+}
+
+/**
  * @param {string[]} names
  * @param {string} [key]
- * @param {string} [value]
+ * @param {string} [value] the value that the page has shown
  * @param {string} [words] explain the property
  */
 export function setProperty(names, key, value, words) {
@@ -41,11 +100,38 @@ export function setProperty(names, key, value, words) {
     verb: "Set property",
     fields: [
       { key: "key", label: "Property", value: key },
-      { key: "value", label: "Value", value, optional: true },
+      { key: "value", label: "Value", value, optional: true, keepsBlanks: true },
     ],
-    statement: (values) =>
-      `ALTER ${kindOf(names)} ${name(...names)} SET ${properties({ [values.key]: values.value })}`,
+    statement: (values) => {
+      if (values.key === "history.retention") checkRetention(values.value);
+      return setting(names, values.key, values.value);
+    },
+    plan: async (_, signal, values) => {
+      const plan = await replacing(names, values.key, values.value, signal);
+      const isKnown = plan.basis === "" || (values.key === key && plan.basis === value);
+      const losses = isKnown ? [] : [`The present value is replaced: ${plan.basis}`];
+      if (values.key === "history.retention" && plan.basis) {
+        losses.push(`A retention below ${plan.basis} gives up the older points in time for good.`);
+      }
+      return { ...plan, losses };
+    },
     done: "The property was set",
+  });
+}
+
+/**
+ * @param {string[]} names
+ * @param {string} key
+ * @param {string} value the value that the page has shown
+ */
+export function removeRule(names, key, value) {
+  ask({
+    title: `Remove ${key} from ${names.join(".")}?`,
+    text: `The setting ${value} ends. A setting of the database or catalog around it applies again.`,
+    verb: "Remove rule",
+    destroys: true,
+    statement: () => `${setting(names, key, "")} IF ${properties({ [key]: value })}`,
+    done: "The rule was removed",
   });
 }
 
@@ -83,35 +169,13 @@ export function ViewQuery({ names }) {
   return card({ title: "Query" }, loaded(state, sqlCode));
 }
 
-/**
- * Returns the catalog, the databases and the table whose rules concern an object, the widest first.
- * @param {string[]} names
- */
-function places([catalog, database, table]) {
-  const levels = database?.split(".") ?? [];
-  const around = levels.map((_, at) => [catalog, levels.slice(0, at + 1).join(".")]);
-  return [[catalog], ...around, ...(table === undefined ? [] : [[catalog, database, table]])];
-}
-
 /** @param {{names: string[], isView?: boolean}} props */
 export function Rules({ names, isView }) {
   const state = useLoad("rules", async (signal) => {
-    /** @type {Map<string, {rule: string, value: string, on: string, check: string}>} */
-    const nearest = new Map();
-    let isWhole = true;
-    for (const place of places(names)) {
-      const source = await definition(place, signal, isView && place.length === 3).catch(
-        (error) => {
-          // A name with a dot need not have a database around it.
-          isWhole &&= !isDenied(error);
-          return "";
-        },
-      );
-      for (const [rule, value] of propertiesOf(source).filter(([key]) => key.startsWith("rule."))) {
-        const check = `${text(rule)} ON ${kindOf(names)} ${name(...names)}`;
-        nearest.set(rule, { rule, value, on: place.join("."), check });
-      }
-    }
+    const { nearest, isWhole } = await builtInRules(names, signal, isView);
+    const builtIn = [...nearest].map(([rule, found]) => {
+      return { rule, ...found, check: `${text(rule)} ON ${kindOf(names)} ${name(...names)}` };
+    });
     const reach = places(names).map((place) => `${kindOf(place)} ${place.join(".")}`);
     const bound = (await rows(`SHOW COMMIT RULES FROM ${name(names[0])}`, signal))
       .filter((row) => reach.includes(`${row.Type.replace("VIEW", "TABLE")} ${row.Object}`))
@@ -119,7 +183,7 @@ export function Rules({ names, isView }) {
         const value = `${Rule}${Action === "WARN" ? ", warns" : ""}`;
         return { rule: Name, value, on, check: name(Name) };
       });
-    return { all: [...nearest.values(), ...bound], isWhole };
+    return { all: [...builtIn, ...bound], isWhole };
   });
   const list = loaded(state, ({ all }) =>
     grid(
@@ -157,7 +221,7 @@ export function Privileges({ names, isView }) {
   const type = isView ? "VIEW" : "TABLE";
   const state = useLoad("privileges", async (signal) => {
     const reaches = ["OBJECT_CATALOG", "OBJECT_DATABASE", "OBJECT_NAME"].map(
-      (column, at) => `(${column} IS NULL OR ${column} = ${text(names[at])})`,
+      (column, at) => `(${column} IS NULL OR ${named({ [column]: names[at] })})`,
     );
     const where = [`OBJECT_TYPE = '${type}'`, ...reaches].join(" AND ");
     const of = (/** @type {string} */ kind) =>

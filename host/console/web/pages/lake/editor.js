@@ -2,8 +2,10 @@
 
 import { run } from "../../core/server.js";
 import { name, selectedFrom } from "../../core/sql.js";
-import { html } from "../../core/view.js";
+import { html, Shared } from "../../core/view.js";
 import { catalogs, INTERNAL, lakeLink } from "./names.js";
+
+/** @import { Carried } from "../../core/server.js" */
 
 export const NOTE = "Statements for the catalog and the cluster. Engines read the rows of tables.";
 export const EXAMPLES = [
@@ -13,28 +15,28 @@ export const EXAMPLES = [
 ];
 
 /**
- * Returns the settings that begin in the user's only catalog, so that a short name means one of its
- * tables.
+ * Lets a session begin in the user's only catalog, so that a short name means one of its tables.
+ * @param {Shared<Carried>} carried
  * @param {AbortSignal} signal
  */
-export async function firstSettings(signal) {
+export async function begin(carried, signal) {
   const [only, ...others] = await catalogs(signal);
-  if (!only || others.length > 0 || only.Catalog === INTERNAL) return [];
-  const statement = `SET CATALOG ${name(only.Catalog)}`;
-  await run(statement, { signal, repeatable: true });
-  return [statement];
+  if (!only || others.length > 0 || only.Catalog === INTERNAL) return;
+  await run(`SET CATALOG ${name(only.Catalog)}`, { carried, signal, repeatable: true });
 }
 
 /**
  * Returns the ways to the rows of the Iceberg table that a query reads, if it reads one.
  * @param {string} statement
- * @param {string[]} settings
+ * @param {Carried} last the session after the query
  * @param {AbortSignal} signal
  */
-export async function waysToRows(statement, settings, signal) {
+export async function waysToRows(statement, last, signal) {
   const parts = selectedFrom(statement);
   if (parts.length === 0 || parts.length > 3 || parts.at(-1)?.includes("$")) return undefined;
-  const { rows } = await run("SELECT CATALOG(), DATABASE()", { settings, signal });
+  // A copy, because the editor's session must keep the error for SHOW ERRORS.
+  const carried = new Shared(last);
+  const { rows } = await run("SELECT CATALOG(), DATABASE()", { carried, signal });
   const names = [...rows[0].slice(0, 3 - parts.length).map((one) => one ?? ""), ...parts];
   const isRelation = ["", "information_schema", "quorate", "sys"].includes(names[1]);
   if (names[0] === INTERNAL || isRelation) return undefined;

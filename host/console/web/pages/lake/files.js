@@ -12,21 +12,33 @@ import { lakeLink } from "./names.js";
 
 /** @import { ListedFile, Partition } from "../../iceberg/partitions.js" */
 
-/** @param {string[]} names */
-function useFiles(names) {
-  return useLoad(JSON.stringify(names), async (signal) => {
-    const table = await loadTable(names, "refs", signal);
-    const { snapshot } = choose(table.metadata, { snapshot: "", ref: "" });
-    const { location } = table.metadata;
-    if (!snapshot) return { location, partitions: [], files: [], limit: "" };
-    // Only some views need the libraries that decompress.
-    const { listFiles } = await import("../../iceberg/partitions.js");
-    const listed = await listFiles(table, snapshot, signal).catch((error) => {
-      if (error instanceof Refusal) throw error;
-      throw new Error(`The console cannot list the files: ${reason(error)}.`);
-    });
-    return { location, ...listed };
+/**
+ * @param {Awaited<ReturnType<typeof loadTable>>} table
+ * @param {AbortSignal} signal
+ */
+async function filesOf(table, signal) {
+  const { snapshot } = choose(table.metadata, { snapshot: "", ref: "" });
+  const { location, "current-snapshot-id": id } = table.metadata;
+  if (!snapshot) return { id, location, partitions: [], files: [], limit: "" };
+  // Only some views need the libraries that decompress.
+  const { listFiles } = await import("../../iceberg/partitions.js");
+  const listed = await listFiles(table, snapshot, signal).catch((error) => {
+    if (error instanceof Refusal) throw error;
+    throw new Error(`The console cannot list the files: ${reason(error)}.`);
   });
+  return { id, location, ...listed };
+}
+
+/** @param {string[]} names its manifests are read again only for another snapshot */
+function useFiles(names) {
+  /** @type {(signal: AbortSignal, last?: Awaited<ReturnType<typeof filesOf>>) => ReturnType<typeof filesOf>} */
+  const load = async (signal, last) => {
+    const table = await loadTable(names, "refs", signal);
+    return last && last.id === table.metadata["current-snapshot-id"]
+      ? last
+      : filesOf(table, signal);
+  };
+  return useLoad(JSON.stringify(names), load);
 }
 
 /**

@@ -3,15 +3,12 @@
 import { counted } from "../../core/format.js";
 import { useLoad } from "../../core/load.js";
 import { isDenied, rows } from "../../core/server.js";
-import { text } from "../../core/sql.js";
 import { anchor, badge, card, loaded, muted, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
-import { lakeLink } from "./names.js";
+import { lakeLink, named, withCase } from "./names.js";
 
 /** The number of pins that are listed. */
 const HOLDS_MAX = 100;
-/** Pause between two looks at the pins, in milliseconds. */
-const REFRESH_MS = 30_000;
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -30,17 +27,18 @@ export function target(row) {
  * @param {AbortSignal} signal
  */
 function holds(names, signal) {
-  const places = ["`Catalog`", "`Database`", "`Table`"];
-  const own = names.map((one, at) => `${places[at]} = ${text(one)}`);
+  const [Catalog, Database, Table] = names;
   // The catalog looks up only the names that are compared with `=`.
-  const parts = [`${own[0]} AND \`Scope\` = 'CATALOG'`, own.join(" AND ")];
-  const around = parts.map((part) => `SELECT * FROM quorate.holds WHERE ${part}`);
-  const from = names.length > 0 ? `(${around.join(" UNION ALL ")}) AS around` : "quorate.holds";
+  const part = (/** @type {Row} */ own) => `SELECT * FROM quorate.holds WHERE ${named(own)}`;
+  const from = Table
+    ? `(${part({ Catalog, Scope: "CATALOG" })} UNION ALL ${part({ Catalog, Database, Table })}) AS around`
+    : "quorate.holds";
+  const places = ["`Catalog`", "`Database`", "`Table`"];
   const same = `${places.join(", ")}, Kind, \`Until\``;
   return rows(
     `SELECT ${same}, MIN(Name) AS Name, MIN(Since) AS Since, MIN(Reason) AS Reason, COUNT(*) AS Holds
      FROM ${from}
-     GROUP BY ${same}, CASE WHEN Kind = 'BACKUP' THEN '' ELSE Name END
+     GROUP BY ${places.map(withCase).join(", ")}, Kind, \`Until\`, CASE WHEN Kind = 'BACKUP' THEN '' ELSE Name END
      ORDER BY COALESCE(\`Table\`, '') <> '', ${same} LIMIT ${HOLDS_MAX + 1}`,
     signal,
   );
@@ -48,7 +46,7 @@ function holds(names, signal) {
 
 /** @param {{names?: string[]}} props the table; all pins without one */
 export function Holds({ names = [] }) {
-  const state = useLoad(JSON.stringify(names), (signal) => holds(names, signal), REFRESH_MS);
+  const state = useLoad(JSON.stringify(names), (signal) => holds(names, signal));
   if (isDenied(state.error)) return null;
   const label = (/** @type {Row} */ row) =>
     row.Kind === "BACKUP" && Number(row.Holds) > 1 ? counted(row.Holds, "backup") : row.Name;

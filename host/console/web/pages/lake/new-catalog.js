@@ -5,6 +5,7 @@ import { name, properties } from "../../core/sql.js";
 import { html, useState } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { button, notice } from "../../parts/basics.js";
+import { checkRetention } from "./names.js";
 
 /** @import { Field, Values } from "../../parts/ask.js" */
 /** @import { Tone } from "../../parts/basics.js" */
@@ -12,7 +13,7 @@ import { button, notice } from "../../parts/basics.js";
 const VENDED = "Get keys from the catalog (credential vending)";
 
 /** @param {Values} values */
-const isS3 = (values) => /^\s*s3[an]?:/i.test(values.url);
+const isS3 = (values) => /^s3[an]?:/i.test(values.url);
 
 /** @type {Field[]} */
 const FIELDS = [
@@ -23,7 +24,7 @@ const FIELDS = [
     label: "Retention",
     value: "7d",
     optional: true,
-    hint: "Time travel and restores reach back so far.",
+    hint: "Time travel and restores reach back so far, such as 36h, 7d or 4w.",
   },
   { key: "region", label: "Region for engines", optional: true, shown: isS3 },
   {
@@ -38,6 +39,7 @@ const FIELDS = [
 
 /** @param {Values} values */
 function statement(values) {
+  checkRetention(values.retention);
   const all = {
     type: "iceberg",
     "iceberg.catalog.warehouse": values.url,
@@ -45,12 +47,11 @@ function statement(values) {
     ...(isS3(values) && {
       "aws.s3.region": values.region,
       "aws.s3.endpoint": values.endpoint,
-      "aws.s3.enable_path_style_access": values.endpoint.trim() && "true",
+      "aws.s3.enable_path_style_access": values.endpoint && "true",
       "iceberg.catalog.vended-credentials-enabled": values.keys === VENDED ? "true" : "",
     }),
   };
-  const pairs = Object.entries(all).map(([key, value]) => [key, value.trim()]);
-  const set = Object.fromEntries(pairs.filter(([, value]) => value));
+  const set = Object.fromEntries(Object.entries(all).filter(([, value]) => value));
   return `CREATE EXTERNAL CATALOG ${name(values.name)} PROPERTIES ${properties(set)}`;
 }
 
@@ -84,9 +85,8 @@ export function newCatalog() {
         isS3({ url }) &&
           keys === VENDED &&
           notice("info", "Credential vending needs engine_keys_file on each frontend."),
-        html`<${AccessTest} key=${url} location=${url.trim()} />`,
+        html`<${AccessTest} key=${url} location=${url} />`,
       ],
-      allows: true,
     }),
     done: "The catalog was created",
   });

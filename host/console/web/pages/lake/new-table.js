@@ -89,10 +89,11 @@ export function newTable(database) {
       { key: "comment", label: "Comment", optional: true },
     ],
     statement: ({ table, columns, comment }) => {
-      const all = /** @type {Column[]} */ (JSON.parse(columns)).filter(
-        (one) => one.name || one.type,
-      );
-      if (all.length === 0 || all.some((one) => !one.name || !one.type)) return "";
+      const all = /** @type {Column[]} */ (JSON.parse(columns))
+        .map((one) => ({ ...one, name: one.name.trim() }))
+        .filter((one) => one.name || one.type);
+      if (all.length === 0 || all.some((one) => !one.name || !one.type))
+        throw new Error("Each column needs a name and a type.");
       const lines = all.map(
         (one) => `  ${name(one.name)} ${one.type}${one.isRequired ? " NOT NULL" : ""}`,
       );

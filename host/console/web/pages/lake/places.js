@@ -5,7 +5,7 @@ import { useLoad, useRows } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { rows } from "../../core/server.js";
-import { name, text } from "../../core/sql.js";
+import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { anchor, badge, button, card, head, loaded, muted, when } from "../../parts/basics.js";
@@ -14,7 +14,7 @@ import { grid } from "../../parts/grid.js";
 import { Feed } from "../changes/feed.js";
 import { Properties, Rules } from "./definition.js";
 import { Engines } from "./engines.js";
-import { catalogs, databases, INTERNAL, lakeLink, OF_USERS } from "./names.js";
+import { catalogs, databases, INTERNAL, lakeLink, named, OF_USERS } from "./names.js";
 import { newCatalog } from "./new-catalog.js";
 import { newTable } from "./new-table.js";
 import { ClusterProblems, Totals } from "./totals.js";
@@ -22,8 +22,6 @@ import { pastActions, travelButton } from "./travel.js";
 
 /** The number of tables that the view of a database lists. The tree has all. */
 const TABLES_MAX = 200;
-/** Pause between two looks at a lake without tables, in milliseconds. */
-const EMPTY_PAUSE_MS = 5000;
 
 /** @param {string} catalog */
 function createDatabase(catalog) {
@@ -85,21 +83,17 @@ function welcome(all) {
     ([title, , action], at) =>
       html`<li class=${at < next ? "done" : ""}><h3>${title}</h3>${at === next && action}</li>`,
   );
+  const actions = catalog && may("CREATE EXTERNAL CATALOG") && button("New catalog", newCatalog);
   const note = "There is no table yet, or none on which you have a privilege.";
   return [
-    head({ title: "Welcome to Quorate", note }),
+    head({ title: "Welcome to Quorate", note, actions }),
     card({ title: "Three steps to the first table" }, html`<ol class="steps">${items}</ol>`),
     catalog && html`<${Engines} names=${[lake]} />`,
   ];
 }
 
 export function Home() {
-  const state = useLoad(
-    "lake",
-    async (signal, /** @type {Awaited<ReturnType<typeof overview>> | undefined} */ last) =>
-      last?.some((one) => one.hasTables) ? last : overview(signal),
-    EMPTY_PAUSE_MS,
-  );
+  const state = useLoad("lake", overview);
   return loaded(state, (all) => {
     if (!all.some((one) => one.hasTables)) return welcome(all);
     const list = grid(all, [
@@ -166,7 +160,7 @@ export function Database({ names, isBranch }) {
   const isIceberg = catalog !== INTERNAL;
   const state = useRows(
     `SELECT * FROM ${name(catalog, "information_schema", "tables")} ` +
-      `WHERE TABLE_SCHEMA = ${text(database)} LIMIT ${TABLES_MAX}`,
+      `WHERE ${named({ TABLE_SCHEMA: database })} LIMIT ${TABLES_MAX}`,
   );
   const list = loaded(state, (all) =>
     grid(

@@ -1,7 +1,7 @@
 // The first rows of a table. The browser reads them from the table's files.
 
 import { count } from "../../core/format.js";
-import { useLoad } from "../../core/load.js";
+import { ONCE, useLoad } from "../../core/load.js";
 import { link, route } from "../../core/route.js";
 import { Refusal, reason } from "../../core/server.js";
 import { html, onText, useShared, useState } from "../../core/view.js";
@@ -81,14 +81,18 @@ export function Rows({ names }) {
   const { query } = useShared(route);
   const [round, setRound] = useState(0);
   const version = { snapshot: query.get("snapshot") ?? "", ref: query.get("ref") ?? "" };
-  const state = useLoad(JSON.stringify([names, version, round]), async (signal) => {
-    const table = await loadTable(names, version.snapshot ? "all" : "refs", signal);
-    try {
-      return { table, found: await read(table, version, signal) };
-    } catch (error) {
-      return { table, refused: refusal(error) };
-    }
-  });
+  const state = useLoad(
+    JSON.stringify([names, version, round]),
+    async (signal) => {
+      const table = await loadTable(names, version.snapshot ? "all" : "refs", signal);
+      try {
+        return { table, found: await read(table, version, signal) };
+      } catch (error) {
+        return { table, refused: refusal(error) };
+      }
+    },
+    ONCE,
+  );
   const { table, found } = state.data ?? {};
   const size = found?.rows.length ?? 0;
   const all = size === 1 ? "The only row" : `All ${size} rows`;

@@ -1,13 +1,11 @@
-// The search of the tree: by the names of tables, and by those of their columns.
+// The search of the tree: by the names of tables, and by those of their columns and fields.
 
-import { edits, useLoad, useSettled } from "../../core/load.js";
+import { USUAL_MS, useLoad, useSettled } from "../../core/load.js";
 import { read } from "../../core/server.js";
-import { name, text } from "../../core/sql.js";
-import { useMemo, useRef } from "../../core/view.js";
+import { name, nameIn, text, tokens } from "../../core/sql.js";
+import { useMemo } from "../../core/view.js";
 import { INTERNAL, icebergCatalogs, lakeTables, OF_USERS, tablesOf } from "./names.js";
 
-/** Time after which the next search loads the names again, in milliseconds. */
-const FRESH_MS = 60_000;
 /** The number of columns whose names are loaded, so that a part of a name finds them. */
 export const COLUMNS_MAX = 50_000;
 /** The number of columns that a lookup of whole names returns, and of the names that it takes. */
@@ -18,7 +16,7 @@ const CATALOGS_MAX = 100;
 /**
  * @import { Line } from "./tree.js"
  *
- * @typedef {object} Entry a table, or a column
+ * @typedef {object} Entry a table, or a column or nested field
  * @property {string[]} names those of the table
  * @property {string} [column]
  * @property {string} text the full name in lower case
@@ -33,6 +31,31 @@ const CATALOGS_MAX = 100;
 function entry(row) {
   const parts = row.map((part) => part ?? "");
   return { names: parts.slice(0, 3), column: parts[3], text: parts.join(".").toLowerCase() };
+}
+
+/**
+ * Returns the name of a column, and the paths of the fields in its type, such as `place.city` for
+ * `array<struct<city string, zip decimal(5, 0)>>`. Lists and maps add nothing to a path.
+ * @param {string} column
+ * @param {string} type
+ */
+function pathsOf(column, type) {
+  const paths = [column];
+  if (!type.includes("struct<")) return paths;
+
+  const open = /** @type {{path: string, isStruct: boolean}[]} */ ([]);
+  let [path, before] = [column, ""];
+  for (const token of tokens(type).filter((one) => one.kind !== "space")) {
+    const around = open.at(-1);
+    if (["<", "("].includes(token.text)) open.push({ path, isStruct: before === "struct" });
+    else if ([">", ")"].includes(token.text)) path = open.pop()?.path ?? column;
+    else if (around?.isStruct && ["<", ","].includes(before)) {
+      path = `${around.path}.${nameIn(token)}`;
+      paths.push(path);
+    }
+    before = token.text;
+  }
+  return paths;
 }
 
 /**
@@ -58,32 +81,29 @@ async function someColumns(past, where, limit, signal) {
   let entries = /** @type {Entry[]} */ ([]);
   for (const catalog of catalogs.slice(0, CATALOGS_MAX)) {
     const { rows } = await read(
-      `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME FROM ${name(catalog, "information_schema", "columns")} ` +
+      `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, COLUMN_TYPE FROM ${name(catalog, "information_schema", "columns")} ` +
         `WHERE ${where} LIMIT ${limit + 1 - entries.length}`,
       signal,
     );
-    entries = entries.concat(rows.map((row) => entry([catalog, ...row])));
+    const found = rows.flatMap(([database, table, column, type]) =>
+      pathsOf(column ?? "", type ?? "").map((path) => entry([catalog, database, table, path])),
+    );
+    entries = entries.concat(found);
     if (entries.length > limit) return { entries: entries.slice(0, limit), isPart: true };
   }
   return { entries, isPart: catalogs.length > CATALOGS_MAX };
 }
 
 /**
- * Returns the result of `load` while it is wanted. The next search uses it again, unless it is old.
+ * Returns the result of `load` during a search. Each pause in typing loads it again.
  * @template T
- * @param {boolean} isWanted
+ * @param {string} settled the text of the search at the last pause
  * @param {(signal: AbortSignal) => Promise<T>} load
  */
-function useKept(isWanted, load) {
-  const last = useRef({ edit: -1, until: 0, data: /** @type {T | undefined} */ (undefined) });
-  return useLoad(String(isWanted), async (signal) => {
-    if (!isWanted) return undefined;
-    const edit = edits.value;
-    if (last.current.edit !== edit || Date.now() > last.current.until) {
-      last.current = { edit, data: await load(signal), until: Date.now() + FRESH_MS };
-    }
-    return last.current.data;
-  });
+function useNames(settled, load) {
+  const loadIfWanted = async (/** @type {AbortSignal} */ signal) =>
+    settled ? load(signal) : undefined;
+  return useLoad(String(settled !== ""), loadIfWanted, USUAL_MS, settled);
 }
 
 /**
@@ -126,12 +146,11 @@ function matches(tables, columns, words) {
  */
 export function useSearch(search, past) {
   const wanted = search.toLowerCase();
-  const tables = useKept(wanted !== "", (signal) => allTables(past, signal));
-  const first = useKept(wanted !== "", (signal) =>
-    someColumns(past, OF_USERS, COLUMNS_MAX, signal),
-  );
+  const settled = useSettled(wanted);
+  const tables = useNames(settled, (signal) => allTables(past, signal));
+  const first = useNames(settled, (signal) => someColumns(past, OF_USERS, COLUMNS_MAX, signal));
   // The catalog looks up a whole name quickly, but would read all columns for a part of a name.
-  const isSettled = useSettled(wanted) === wanted;
+  const isSettled = settled === wanted;
   const needsLookup = wanted !== "" && first.data?.isPart === true;
   const further = useLoad(needsLookup && isSettled ? wanted : "", async (signal) => {
     if (!needsLookup || !isSettled) return undefined;

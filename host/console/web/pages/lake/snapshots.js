@@ -1,6 +1,6 @@
 // The snapshots, branches and tags of a table, and the chart of its branch `main`.
 
-import { count, millis, rowCount } from "../../core/format.js";
+import { count, millis, rowCount, zoned } from "../../core/format.js";
 import { useLoad, useRows } from "../../core/load.js";
 import { may } from "../../core/rights.js";
 import { link } from "../../core/route.js";
@@ -99,18 +99,22 @@ function rollBack(names, target) {
     title: `Roll back ${names.join(".")}`,
     text: "The branch main moves to this snapshot. The columns stay, and so do the other snapshots until they expire.",
     verb: "Roll back",
-    destroys: true,
     statement: () => to(target),
     plan: async (_, signal) => {
       [current] = await rows(`${select(names, "snapshots")} WHERE is_current = 1`, signal);
       const view = facts([
-        ["Snapshot", `${target.operation} of ${target.committed_at}`],
+        ["Snapshot", `${target.operation} of ${zoned(target.committed_at)}`],
         ["Rows", `${current ? total(current) : 0} → ${total(target)}`],
       ]);
       const warning =
         target.is_current_ancestor === "0" &&
         notice("warn", "This snapshot is not in main: it is on another branch, or was taken back.");
-      return { view: [view, warning], allows: current?.snapshot_id !== target.snapshot_id };
+      return {
+        view: [view, warning],
+        refusal: current?.snapshot_id === target.snapshot_id && "This is the current snapshot.",
+        losses: ["The table loses all changes of its rows since this snapshot."],
+        basis: current?.snapshot_id ?? "",
+      };
     },
     done: "Rolled back",
     result: () => undoable(`Rows now: ${total(target)}`, current && to(current)),
@@ -147,7 +151,7 @@ export function Snapshots({ names }) {
   const diff = (/** @type {Row} */ { snapshot_id: snapshot }) =>
     html`<a class="button small" href=${link(["lake", ...names, "diff"], { snapshot })}>Changed rows</a>`;
   const open = (/** @type {Row} */ { snapshot_id: id, committed_at: time }) =>
-    html`<a href=${rowsAt({ snapshot: id })}>${time}</a><small class="id">${id}</small>`;
+    html`<a href=${rowsAt({ snapshot: id })}>${zoned(time)}</a><small class="id">${id}</small>`;
   const list = (/** @type {Row[]} */ all) =>
     grid(
       all,

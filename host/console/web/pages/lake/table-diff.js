@@ -1,6 +1,6 @@
 // The tab Diff of a table: what a branch or a snapshot changes, or what has changed since a time.
 
-import { useLoad } from "../../core/load.js";
+import { ONCE, USUAL_MS, useLoad } from "../../core/load.js";
 import { momentOf } from "../../core/rights.js";
 import { link, route } from "../../core/route.js";
 import { html, useShared } from "../../core/view.js";
@@ -37,19 +37,25 @@ export function TableDiff({ names, isBranch }) {
   const { query } = useShared(route);
   const [snapshot, from] = [query.get("snapshot") ?? "", query.get("from") ?? ""];
   const { present, moment } = momentOf(names[0]);
-  const state = useLoad(JSON.stringify([names, isBranch, snapshot, from]), async (signal) => {
-    if (snapshot || !(moment || from)) return ofSnapshot(names, snapshot, signal);
-    const between = async (/** @type {string[]} */ states, /** @type {string} */ note) => ({
-      pair: await pairOf(states, names, signal),
-      scope: isBranch && !from ? { branch: names[0] } : { states },
-      note,
-    });
-    if (from)
-      return between([atMoment(present, from), names[0]], `From ${from} to ${moment || "now"}.`);
-    if (!isBranch) return between([names[0], present], `From ${moment} to now.`);
-    const note = "The branch against main as it was when the branch began.";
-    return between(await statesOfBranch(present, moment, signal), note);
-  });
+  // A merge takes what the diff of its branch has shown, and a snapshot cannot change.
+  const every = isBranch || snapshot ? ONCE : USUAL_MS;
+  const state = useLoad(
+    JSON.stringify([names, isBranch, snapshot, from]),
+    async (signal) => {
+      if (snapshot || !(moment || from)) return ofSnapshot(names, snapshot, signal);
+      const between = async (/** @type {string[]} */ states, /** @type {string} */ note) => ({
+        pair: await pairOf(states, names, signal),
+        scope: isBranch && !from ? { branch: names[0] } : { states },
+        note,
+      });
+      if (from)
+        return between([atMoment(present, from), names[0]], `From ${from} to ${moment || "now"}.`);
+      if (!isBranch) return between([names[0], present], `From ${moment} to now.`);
+      const note = "The branch against main as it was when the branch began.";
+      return between(await statesOfBranch(present, moment, signal), note);
+    },
+    every,
+  );
   const pick = () => pickMoment(present, (one) => link(["lake", ...names, "diff"], { from: one }));
   return [
     html`<div class="actions">${button("Compare with a point in time…", pick)}</div>`,

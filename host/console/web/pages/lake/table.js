@@ -4,7 +4,7 @@ import { bytes, count, rowCount } from "../../core/format.js";
 import { useLoad } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
 import { read, rows } from "../../core/server.js";
-import { name, text } from "../../core/sql.js";
+import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { loadTable } from "../../iceberg/table.js";
 import {
@@ -29,7 +29,7 @@ import { Privileges, Properties, Rules, setProperty, ViewQuery } from "./definit
 import { Engines } from "./engines.js";
 import { IcebergPartitions, TableFiles } from "./files.js";
 import { Holds } from "./holds.js";
-import { INTERNAL, lakeLink } from "./names.js";
+import { INTERNAL, lakeLink, named, tableRow } from "./names.js";
 import { Rows } from "./rows.js";
 import { columnHistory, columns, partitioning, SummaryColumns } from "./schemas.js";
 import { growth, REFRESH_MS, Snapshots, useSnapshots } from "./snapshots.js";
@@ -43,19 +43,13 @@ import { pastActions } from "./travel.js";
  * @param {AbortSignal} signal
  */
 async function summary([catalog, database, table], signal) {
-  const from = name(catalog, "information_schema", "tables");
-  const where = `TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
-  const found = await rows(`SELECT * FROM ${from} WHERE ${where}`, signal);
-  const row = found.find((one) => one.TABLE_NAME === table && one.TABLE_SCHEMA === database);
+  const row = await tableRow([catalog, database, table], signal);
   const isView = row?.TABLE_TYPE === "VIEW";
   const isIceberg = catalog !== INTERNAL && !isView;
   if (!row || !isIceberg || momentOf(catalog).moment) return { row, isView, isIceberg };
-  const own = `\`Catalog\` = ${text(catalog)} AND \`Database\` = ${text(database)}`;
-  const health = await rows(
-    `SELECT * FROM quorate.table_health WHERE ${own} AND \`Table\` = ${text(table)}`,
-    signal,
-  );
-  return { row, isView, isIceberg, health: health.find((one) => one.Table === table) };
+  const where = named({ Catalog: catalog, Database: database, Table: table });
+  const health = await rows(`SELECT * FROM quorate.table_health WHERE ${where}`, signal);
+  return { row, isView, isIceberg, health: health.at(0) };
 }
 
 /** @param {{names: string[], row: Row, state?: Row}} props the past has no `state` of health */

@@ -1,11 +1,11 @@
 // The counts and problems of the start page. The page does not wait for them.
 
 import { bytes, count, counted, rowCount } from "../../core/format.js";
-import { edits, useLoad } from "../../core/load.js";
+import { useLoad } from "../../core/load.js";
 import { samples } from "../../core/pulse.js";
 import { may } from "../../core/rights.js";
 import { link } from "../../core/route.js";
-import { objects, read, rows, session } from "../../core/server.js";
+import { objects, read, rows } from "../../core/server.js";
 import { useShared } from "../../core/view.js";
 import { anchor, figures, loaded, notice } from "../../parts/basics.js";
 import { problems } from "../cluster/problems.js";
@@ -13,35 +13,18 @@ import { attention } from "../maintenance.js";
 
 /** The number of tables with advice that are listed. The page Maintenance has more. */
 const ADVISED_MAX = 5;
-/** Pause between two looks at the frontends, in milliseconds. */
-const REFRESH_MS = 30_000;
-/** Counts that took longer than the first time are kept for the second, in milliseconds. */
-const [SLOW_MS, KEEP_MS] = [1000, 300_000];
 const FROM = "FROM quorate.table_health";
 const COUNTS = "COUNT(*) AS n_tables, COUNT(Advice) AS n_advised, SUM(DataFiles) AS n_files";
 const SUMS = `SUM(TotalRows) AS n_rows, MIN(RowsExact) AS is_exact, SUM(TotalBytes) AS n_bytes,
   COUNT(CASE WHEN TotalBytes IS NULL AND Snapshots > 0 THEN 1 END) AS n_unsized`;
 
-/** @import { Row } from "../../core/server.js" */
-
-/** The last counts, which a large lake does not repeat at each visit. */
-let kept = /** @type {{sums: Row, advised: Row[], until: number} | null} */ (null);
-for (const source of [edits, session]) {
-  source.watch(() => {
-    kept = null;
-  });
-}
-
 /** @param {AbortSignal} signal */
 async function totals(signal) {
-  const start = Date.now();
-  if (kept && start < kept.until) return kept;
   const [sums] = await rows(`SELECT ${COUNTS}, ${SUMS} ${FROM}`, signal);
   const limit = Math.min(Number(sums.n_advised), ADVISED_MAX);
   const statement = `SELECT * ${FROM} WHERE Advice IS NOT NULL LIMIT ${limit}`;
   const advised = limit > 0 ? await rows(statement, signal) : [];
-  kept = { sums, advised, until: Date.now() - start > SLOW_MS ? start + KEEP_MS : 0 };
-  return kept;
+  return { sums, advised };
 }
 
 export function Totals() {
@@ -61,7 +44,7 @@ export function Totals() {
 export function ClusterProblems() {
   const look = async (/** @type {AbortSignal} */ signal) =>
     may("OPERATE") ? read("SHOW FRONTENDS", signal) : undefined;
-  const { data } = useLoad("frontends", look, REFRESH_MS);
+  const { data } = useLoad("frontends", look);
   const metrics = useShared(samples).at(-1)?.values ?? new Map();
   if (!data) return null;
   return problems({ frontends: objects(data), warnings: data.warnings, backups: [], metrics })

@@ -1,6 +1,6 @@
 // Time travel: the picker of a point in time, and the bar above a catalog that is shown at one.
 
-import { counted, timeText } from "../../core/format.js";
+import { counted, pointInTime } from "../../core/format.js";
 import { may, momentOf, TO_RESTORE } from "../../core/rights.js";
 import { link, route } from "../../core/route.js";
 import { rows } from "../../core/server.js";
@@ -22,9 +22,8 @@ const [TAG, TIME, POSITION, NOW] = ["A catalog tag", "A time", "A catalog versio
 
 /** @param {Values} values */
 function chosen({ kind, tag, time, position }) {
-  // A browser leaves out seconds that are 0.
-  const moments = { [TAG]: tag, [TIME]: `${time.padEnd(19, ":00")}Z`, [POSITION]: position.trim() };
-  return moments[kind] ?? "";
+  if (kind === TIME) return pointInTime(`${time}Z`);
+  return { [TAG]: tag, [POSITION]: pointInTime(position) }[kind] ?? "";
 }
 
 /**
@@ -56,7 +55,7 @@ export async function pickMoment(catalog, address) {
         key: "time",
         label: "Time in UTC",
         type: "datetime-local",
-        value: timeText(Date.now() - SUGGESTED_AGE_MS).replace(" ", "T"),
+        value: new Date(Date.now() - SUGGESTED_AGE_MS).toISOString().slice(0, 19),
         shown: only(TIME),
       },
       {
@@ -71,7 +70,6 @@ export async function pickMoment(catalog, address) {
       const found = await databases(atMoment(catalog, chosen(values)), signal);
       return {
         view: notice("good", `This point in time has ${counted(found.length, "database")}.`),
-        allows: true,
       };
     },
     act: async (values) => void location.assign(address(chosen(values))),

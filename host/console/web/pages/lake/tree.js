@@ -24,14 +24,12 @@ import { COLUMNS_MAX, LOOKUP_MAX, useSearch } from "./search.js";
 const LINE = 30;
 /** The number of lines that are drawn beyond each end of the view. */
 const SPARE_LINES = 8;
-/** Time after which the open branches are loaded again, in milliseconds. */
-const REFRESH_MS = 60_000;
 
 /**
  * @typedef {object} Line
  * @property {string[]} names
  * @property {import("../../parts/icons.js").Icon} icon
- * @property {string} [column] a column of the table, which a search has found
+ * @property {string} [column] a column or nested field of the table, which a search has found
  * @property {boolean} [isOpen]
  * @property {string[]} [around] the databases that enclose this one
  */
@@ -117,16 +115,12 @@ export function Tree({ chosen, search, past }) {
   // A click keeps what is loaded. The timer and an edit load everything again.
   const known = useRef({ key: "", branches: /** @type {Branches} */ (new Map()) });
   const key = JSON.stringify([...switched]);
-  const tree = useLoad(
-    key,
-    async (signal) => {
-      const kept = known.current.key === key ? new Map() : known.current.branches;
-      if (past) kept.set(keyOf([]), [{ names: [past], icon: "catalog" }]);
-      known.current = { key, branches: await branches(isOpen, kept, signal) };
-      return known.current.branches;
-    },
-    REFRESH_MS,
-  );
+  const tree = useLoad(key, async (signal) => {
+    const kept = known.current.key === key ? new Map() : known.current.branches;
+    if (past) kept.set(keyOf([]), [{ names: [past], icon: "catalog" }]);
+    known.current = { key, branches: await branches(isOpen, kept, signal) };
+    return known.current.branches;
+  });
   const shown = known.current.branches;
   const lines = useMemo(() => {
     /** @type {(names: string[], around?: string[]) => Line[]} */
@@ -160,7 +154,7 @@ function results({ state, columnError, isSearching, isPart, isCut }, list) {
   const remarks = [
     isPart &&
       `Only the first ${count(COLUMNS_MAX)} columns are searched for a part of a name. ` +
-        "Type the whole name to find the others.",
+        "Type the whole name to find other columns, but not their fields.",
     isCut && `Of the columns with this name, only the first ${count(LOOKUP_MAX)} were read.`,
     columnError && `The search of columns has failed: ${reason(columnError)}`,
   ].filter(Boolean);

@@ -1,30 +1,32 @@
 // One call of a service: the form that makes it, its answer, and its types.
 
-import { counted } from "../../core/format.js";
-import { useLiveQuery } from "../../core/live.js";
+import { OutcomeUnknown, Refused } from "../../client/index.js";
 import { reason } from "../../core/server.js";
+import { callService, useLiveQuery } from "../../core/services.js";
 import { html, onText, useState } from "../../core/view.js";
 import { badge, button, card, empty, facts, mono, muted, notice } from "../../parts/basics.js";
 import { code } from "../../parts/code.js";
 import { docText } from "./docs.js";
-import { isRepeatable, newRequest, send } from "./send.js";
 import {
   choicesOf,
   firstText,
   indented,
-  jsonOf,
   memberList,
+  parsed,
   required,
   typeName,
   typesIn,
 } from "./values.js";
 
 /** @import { Description, Member, NamedType, ServiceCall } from "../../core/offer.js" */
-/** @import { CallOutcome, CallRequest } from "./send.js" */
+/** @import { Outcome } from "../../core/services.js" */
+/** @typedef {{values: Record<string, unknown>, outcome?: Outcome, ms?: number}} Run */
 /** @typedef {{text: string, presence: string}} Entry what the user has entered for an argument */
 
 /** The ways to send an optional argument. Only an option of an option tells the last two apart. */
 const [GIVEN, LEFT_OUT, NULL] = ["Value", "Leave out", "null"];
+/** The time within which a second click belongs to the first one, in milliseconds. */
+const DOUBLE_CLICK_MS = 500;
 
 /** @param {ServiceCall} call */
 export const kindBadge = (call) => (call.is_command ? badge("command", "info") : badge("query"));
@@ -44,13 +46,12 @@ function firstEntry({ shape }, types) {
  * @param {Member} argument
  * @param {Entry} entry
  * @param {NamedType[]} types
- * @returns {{member?: string, problem?: string}}
+ * @returns {{member?: [string, unknown], problem?: string}}
  */
 function memberOf({ name, shape }, { text, presence }, types) {
   if (presence === LEFT_OUT) return {};
   try {
-    const json = presence === NULL ? "null" : jsonOf(text, required(shape), types);
-    return { member: `${JSON.stringify(name)}:${json}` };
+    return { member: [name, presence === NULL ? null : parsed(text, required(shape), types)] };
   } catch (error) {
     return { problem: reason(error) };
   }
@@ -101,62 +102,55 @@ function ArgumentField({ argument, id, entry, problem, types, change }) {
 }
 
 /**
- * @param {CallRequest} request
- * @param {CallOutcome} outcome
- * @param {() => void} sendAgain
- * @param {boolean} isLive
+ * Shows an error of the client. After a time limit, the last refusal among its causes says more.
+ * @param {unknown} error
  */
-function answerCard(request, outcome, sendAgain, isLive) {
-  const { status, result, failure, attempts, ms, isInDoubt } = outcome;
-  const note = [
-    status && `Status ${status}`,
-    `${Math.round(ms)} ms`,
-    attempts > 1 && counted(attempts, "attempt"),
-  ];
-  const kind = failure?.error && html`<b>${failure.error}</b> ${muted(`error ${failure.code}`)}`;
-  const doubt = isRepeatable(request)
-    ? notice(
-        "warn",
-        "The command may have taken effect. Sent again with the same key, it runs at most once.",
-        button("Send again", sendAgain, "small"),
-      )
-    : notice("warn", "The command may have taken effect: look before you repeat it.");
-  const actions = [
-    failure && badge("failed", "bad"),
-    isLive ? badge("live", "good") : !failure && badge("done", "good"),
-  ];
-  return card(
-    { title: "Answer", note: note.filter(Boolean).join(" · "), actions },
-    failure ? notice("bad", [kind, html`<p>${failure.message}</p>`]) : code(indented(result ?? "")),
-    isInDoubt && doubt,
-  );
+function failureNotice(error) {
+  let cause = error;
+  while (cause instanceof Error && !(cause instanceof Refused)) cause = cause.cause;
+  if (!(cause instanceof Refused)) {
+    return notice("bad", reason(error instanceof OutcomeUnknown ? error.cause : error));
+  }
+  const kind = cause.error && html`<b>${cause.error}</b> ${muted(`error ${cause.code}`)}`;
+  return notice("bad", [kind, html`<p>${cause.message}</p>`]);
 }
 
 /**
  * Shows the answer to a call. That of a query stays current.
- * @param {{module: Description, call: ServiceCall, request: CallRequest, outcome: CallOutcome,
- *   sendAgain: () => void}} props
+ * @param {{module: Description, call: ServiceCall, run: Run, sendAgain: (key: string) => void}} props
  */
-function Answer({ module, call, request, outcome, sendAgain }) {
-  // The arguments stay text, so that no integer is rounded.
-  const query = `{"call":${JSON.stringify(call.name)},"arguments":${request.body}}`;
-  const live = useLiveQuery(module.name, request.isCommand ? undefined : query);
-  if (!live.outcome) return answerCard(request, outcome, sendAgain, false);
+function Answer({ module, call, run, sendAgain }) {
+  const live = useLiveQuery(module, call.name, call.is_command ? undefined : run.values);
+  const { result, error } = live.outcome ?? run.outcome ?? {};
+  const status = error instanceof Refused ? error.status : !error && 200;
+  const note = [status && `Status ${status}`, `${Math.round(run.ms ?? 0)} ms`];
 
-  const { result, status = 200, error, code, message } = live.outcome;
-  const failure = message === undefined ? undefined : { error, code, message };
-  const newest = { ...outcome, status, result: JSON.stringify(result), failure };
-  return answerCard(request, newest, sendAgain, live.isLive);
+  let state = !error && badge("done", "good");
+  if (live.isLive) state = badge("live", "good");
+  else if (live.isLive === false && !error) state = badge("out of date", "warn");
+  const actions = [Boolean(error) && badge("failed", "bad"), state];
+  return card(
+    { title: "Answer", note: note.filter(Boolean).join(" · "), actions },
+    error ? failureNotice(error) : code(indented(JSON.stringify(result))),
+    call.is_command &&
+      error instanceof OutcomeUnknown &&
+      notice(
+        "warn",
+        "The command may have taken effect. Sent again with the same key, it runs at most once.",
+        button("Send again", () => sendAgain(error.key), "small"),
+      ),
+  );
 }
 
 /** @param {{module: Description, call: ServiceCall}} props */
 export function CallForm({ module, call }) {
   const [entries, setEntries] = useState(/** @type {Record<string, Entry>} */ ({}));
   const [showsProblems, setShowsProblems] = useState(false);
-  const [last, setLast] = useState(
-    /** @type {{request: CallRequest, outcome?: CallOutcome} | null} */ (null),
-  );
+  const [last, setLast] = useState(/** @type {Run | null} */ (null));
+  // A command may be answered between the two halves of a double click.
+  const [justSent, setJustSent] = useState(/** @type {typeof entries | null} */ (null));
   const isRunning = last !== null && !last.outcome;
+  const isBusy = isRunning || (call.is_command && justSent === entries);
 
   // After a swap, an argument keeps its text only if it has kept its type.
   const fields = call.arguments.map((argument) => {
@@ -165,18 +159,21 @@ export function CallForm({ module, call }) {
     return { argument, key, entry, ...memberOf(argument, entry, module.types) };
   });
 
-  /** @type {(request: CallRequest, wasLost: boolean) => Promise<void>} */
-  const start = async (request, wasLost) => {
-    setLast({ request });
-    setLast({ request, outcome: await send(request, wasLost) });
+  /** @type {(values: Run["values"], key?: string) => Promise<void>} */
+  const start = async (values, key) => {
+    const began = performance.now();
+    setLast({ values });
+    const outcome = await callService(module.name, call.name, values, key);
+    setLast({ values, outcome, ms: performance.now() - began });
   };
   const submit = (/** @type {SubmitEvent} */ event) => {
     event.preventDefault();
     const hasProblem = fields.some((field) => field.problem);
     setShowsProblems(hasProblem);
-    if (hasProblem || isRunning) return;
-    const members = fields.flatMap((field) => field.member ?? []);
-    start(newRequest(module, call, `{${members.join(",")}}`), false);
+    if (hasProblem || isBusy) return;
+    setJustSent(entries);
+    setTimeout(() => setJustSent((sent) => (sent === entries ? null : sent)), DOUBLE_CLICK_MS);
+    start(Object.fromEntries(fields.flatMap(({ member }) => (member ? [member] : []))));
   };
 
   const inputs = fields.map(({ argument, key, entry, problem }, at) => {
@@ -187,7 +184,7 @@ export function CallForm({ module, call }) {
   const form = html`<form class="inner" onSubmit=${submit}>
     ${inputs.length > 0 ? inputs : html`<p class="muted">This call has no arguments.</p>`}
     <div class="actions">
-      <button class="primary" disabled=${isRunning}>${call.is_command ? "Run command" : "Run query"}</button>
+      <button class="primary" disabled=${isBusy}>${call.is_command ? "Run command" : "Run query"}</button>
     </div>
   </form>`;
 
@@ -195,8 +192,8 @@ export function CallForm({ module, call }) {
     ? html`<div class="loading" role="status" aria-label="Loading"></div>`
     : empty(["The call returns ", mono(typeName(call.result)), "."]);
   const answer = last?.outcome
-    ? html`<${Answer} module=${module} call=${call} request=${last.request} outcome=${last.outcome}
-        sendAgain=${() => start(last.request, true)} />`
+    ? html`<${Answer} module=${module} call=${call} run=${last}
+        sendAgain=${(/** @type {string} */ key) => start(last.values, key)} />`
     : card({ title: "Answer" }, waiting);
   return html`<div class="call">${card({ title: "Arguments" }, form)}${answer}</div>`;
 }

@@ -2,12 +2,14 @@
 //
 // The live query has only a digest of the rows. Each new digest makes the page run the statement.
 
-import { useLiveQuery } from "../../core/live.js";
 import { LIVE_MS, useLoad } from "../../core/load.js";
 import { run } from "../../core/server.js";
+import { useLiveQuery } from "../../core/services.js";
 import { useEffect, useRef, useState } from "../../core/view.js";
 import { choiceOf } from "./names.js";
 
+/** The query that the frontend offers to the console beside those of a service. */
+const SELECT_QUERY = "select.sql";
 /** The pause between two loads without a stream. Above `LIVE_MS`, it grows if a filter is slow. */
 const POLL_MS = 1.5 * LIVE_MS;
 /** The same with a stream. Such a load mends a failed one, and rows that had only a brief life. */
@@ -21,8 +23,8 @@ const REST_MS = 100;
  */
 export function useLiveRows(module, select) {
   const isService = module.calls.length > 0;
-  const query = select && isService ? JSON.stringify({ select }) : undefined;
-  const { outcome, isLive: hasStream } = useLiveQuery(module.name, query);
+  const values = select && isService ? { sql: select } : undefined;
+  const { outcome, isLive: hasStream } = useLiveQuery(module, SELECT_QUERY, values);
   const isLive = hasStream && outcome?.result !== undefined;
   const [digest, setDigest] = useState(outcome);
   const load = async (/** @type {AbortSignal} */ signal) => {
@@ -40,5 +42,5 @@ export function useLiveRows(module, select) {
     const timer = isDue ? setTimeout(() => setDigest(newest.current), REST_MS) : undefined;
     return () => clearTimeout(timer);
   }, [isDue, digest]);
-  return { ...state, isLive };
+  return { ...state, isLive: isLive && !state.old };
 }

@@ -24,17 +24,47 @@ const OPERATORS = ["=", ">=", "<="];
 /** @typedef {{operator: string, value: string}} Filter */
 
 /**
+ * Returns the type and the comment of a column of a service, as its author has written them.
+ * @param {Description} module
+ * @param {ModuleTable} table
+ * @param {TableColumn} column
+ */
+function declarationOf(module, table, column) {
+  const field = definitionOf(table.row, module.types)?.fields?.find(
+    (it) => it.name === column.name,
+  );
+  return { doc: field?.doc, type: field ? typeName(field.shape) : column.key_type };
+}
+
+/**
+ * Returns the condition for a filter, which has a value as the table shows it.
+ * @param {TableColumn} column
+ * @param {boolean} isBool
+ * @param {Filter} filter
+ */
+function conditionOf(column, isBool, { operator, value }) {
+  const [quoted, word] = [name(column.name), value.trim()];
+  // The table shows bytes that are no text as their digits, which are a text as well.
+  if (column.is_bytes && /^0x([\da-f]{2})+$/i.test(word)) {
+    return `${quoted} IN (x'${word.slice(2)}', ${text(value)})`;
+  }
+  if (!column.is_integer) return `${quoted} = ${text(value)}`;
+  if ((isBool ? /^(true|false|0|1)$/i : /^-?\d+$/).test(word))
+    return `${quoted} ${operator} ${word}`;
+  throw new Error(`Enter ${isBool ? "true or false" : "a whole number"} for ${column.name}.`);
+}
+
+/**
  * Returns the query for a table, without its limit.
+ * @param {Description} module
  * @param {ModuleTable} table
  * @param {Map<string, Filter>} filters by the names of their columns
  */
-function queryOf(table, filters) {
+function queryOf(module, table, filters) {
   const conditions = table.columns.flatMap((column) => {
-    const { operator = "=", value = "" } = filters.get(column.name) ?? {};
-    if (value === "") return [];
-    if (!column.is_integer) return [`${name(column.name)} = ${text(value)}`];
-    if (!/^-?\d+$/.test(value.trim())) throw new Error(`Enter a whole number for ${column.name}.`);
-    return [`${name(column.name)} ${operator} ${value.trim()}`];
+    const filter = filters.get(column.name);
+    const isBool = /^(Option<)*bool\b/.test(declarationOf(module, table, column).type ?? "");
+    return filter?.value ? [conditionOf(column, isBool, filter)] : [];
   });
   const where = conditions.length > 0 ? ` WHERE ${conditions.join(" AND ")}` : "";
   return `SELECT * FROM ${name(...table.path)}${where}`;
@@ -80,7 +110,7 @@ export function TableRows({ module, table }) {
   const settled = useSettled(filters);
   let [query, problem] = ["", /** @type {unknown} */ (undefined)];
   try {
-    query = queryOf(table, settled);
+    query = queryOf(module, table, settled);
   } catch (error) {
     problem = error;
   }
@@ -124,11 +154,10 @@ export function TableRows({ module, table }) {
  * @param {ModuleTable} table
  */
 export function columnsCard(module, table) {
-  const fields = definitionOf(table.row, module.types)?.fields ?? [];
-  const lines = table.columns.map((column) => {
-    const field = fields.find(({ name }) => name === column.name);
-    return { ...column, doc: field?.doc, type: field ? typeName(field.shape) : column.key_type };
-  });
+  const lines = table.columns.map((column) => ({
+    ...column,
+    ...declarationOf(module, table, column),
+  }));
   const role = (/** @type {TableColumn} */ { key_type, is_constrainable }) =>
     key_type ? badge("key", "info") : is_constrainable && badge("index");
   return (

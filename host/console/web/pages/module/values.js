@@ -16,6 +16,12 @@ const INTEGERS = new Map(
   ]),
 );
 
+const { rawJSON } = /** @type {JSON & {rawJSON: (text: string) => unknown}} */ (JSON);
+
+/** @type {(name: string, value: unknown, context?: {source: string}) => unknown} */
+const keepingDigits = (_, value, context) =>
+  typeof value === "number" && context ? rawJSON(context.source) : value;
+
 /**
  * Returns a type as the module's author has written it.
  * @param {Shape} shape
@@ -113,29 +119,27 @@ export function firstText(shape, types) {
 }
 
 /**
- * Returns the JSON for the text of a field. The service checks what is inside of a list or struct.
+ * Returns the value for the text of a field. The service checks what is inside of a list or struct.
  * @param {string} typed
  * @param {Shape} shape
  * @param {NamedType[]} types
  * @throws {Error} with the advice for the user
  */
-export function jsonOf(typed, shape, types) {
-  if (shape.kind === "text" || definitionOf(shape, types)?.choices) return JSON.stringify(typed);
+export function parsed(typed, shape, types) {
+  if (shape.kind === "text" || definitionOf(shape, types)?.choices) return typed;
   if (shape.kind === "integer") {
     const number = /^-?\d+$/.test(typed.trim()) ? BigInt(typed) : null;
     if (number === null || number < BigInt(shape.min) || number > BigInt(shape.max)) {
       throw new Error(`Enter a whole number from ${shape.min} to ${shape.max}.`);
     }
-    return String(number);
+    return rawJSON(String(number));
   }
 
-  // The text is sent as it is. This check also keeps it from adding other arguments.
   try {
-    JSON.parse(typed);
+    return JSON.parse(typed, keepingDigits);
   } catch (error) {
     throw new Error(`This is no JSON: ${error instanceof Error ? error.message : error}`);
   }
-  return typed.trim();
 }
 
 /**

@@ -1,6 +1,6 @@
 // The latest lines that modules and rules have written on the frontend that answers.
 
-import { count } from "../../core/format.js";
+import { count, zoned } from "../../core/format.js";
 import { LIVE_MS, useRows, useSettled } from "../../core/load.js";
 import { setQuery } from "../../core/route.js";
 import { containing, text } from "../../core/sql.js";
@@ -66,7 +66,7 @@ export function Logs({ query }) {
     grid(
       all.slice(0, limit),
       [
-        ["Time", (row) => row.Time.slice(0, 19), "time"],
+        ["Time", (row) => zoned(row.Time.slice(0, 19)), "time"],
         ["Module", (row) => `${row.Module}@${row.Version}`],
         ["Level", (row) => badge(row.Level.toLowerCase(), TONES[row.Level])],
         ["Text", (row) => html`<code class="line">${row.Text}</code>`, "wide"],

@@ -1,19 +1,21 @@
 // Commit rules: their bindings, and the dialogs that try, add, change, check and drop them.
 
-import { count } from "../../core/format.js";
+import { count, zoned } from "../../core/format.js";
 import { LIVE_MS, useRows } from "../../core/load.js";
 import { may } from "../../core/rights.js";
-import { objects, read, rows } from "../../core/server.js";
+import { objects, rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
 import { html, onText } from "../../core/view.js";
 import { ask, report } from "../../parts/ask.js";
 import { badge, button, card, loaded, mono, muted, notice, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
+import { ifVersion } from "../changes/pairs.js";
+import { builtInRules, replacing, setting } from "../lake/definition.js";
 import { kindOf } from "../lake/names.js";
-import { OF_METADATA, OF_ROWS } from "../rules/kinds.js";
+import { OF_METADATA, OF_ROWS, rowCheck } from "../rules/kinds.js";
 
 /** @import { Row } from "../../core/server.js" */
-/** @import { Field, Values } from "../../parts/ask.js" */
+/** @import { Field, Plan, Values } from "../../parts/ask.js" */
 
 const BUILT_IN = new Map([...OF_METADATA, ...OF_ROWS]);
 /** The other choices of the form. */
@@ -36,7 +38,7 @@ function findings(all) {
       ["Kind", (row) => badge(row.Kind, row.Kind === "commit" ? "" : "bad")],
       ["Object", (row) => row.Object, "name"],
       ["Reason", (row) => row.Reason, "wide"],
-      ["Time", (row) => muted(row.Time), "minor"],
+      ["Time", (row) => muted(zoned(row.Time)), "minor"],
     ],
     "No table and no recent change breaks this rule.",
   );
@@ -54,13 +56,6 @@ const tally = (value, tone) => (Number(value) ? badge(count(Number(value)), tone
  * @param {AbortSignal} signal
  */
 async function dryRun(statement, signal) {
-  const { columns } = await read("SELECT * FROM quorate.commit_rules LIMIT 0", signal);
-  if (!columns.some((column) => column.name === "Failures")) {
-    return {
-      allows: true,
-      view: notice("warn", "Rules have a dry run only after quorate upgrade."),
-    };
-  }
   const view = grid(
     await rows(`EXPLAIN ${statement}`, signal),
     [
@@ -72,7 +67,7 @@ async function dryRun(statement, signal) {
     ],
     "The same rule needs no dry run to warn.",
   );
-  return { allows: true, view };
+  return { view };
 }
 
 /**
@@ -133,7 +128,7 @@ function clauses(kind, { check, message, using, settings, effect }, old) {
   const wanted = kind === EXPRESSION ? { check, message } : JSON.parse(settings || "{}");
   const isObject = Object.getPrototypeOf(wanted) === Object.prototype;
   if (!isObject || Object.values(wanted).some((value) => typeof value === "object")) {
-    throw new TypeError("The settings are no object of plain values");
+    throw new TypeError("The settings must be a JSON object of plain values.");
   }
   const pairs = [
     ...Object.keys(JSON.parse(old?.Properties ?? "{}")).map((key) => [key, ""]),
@@ -143,6 +138,52 @@ function clauses(kind, { check, message, using, settings, effect }, old) {
   return {
     using: `USING ${text(kind === EXPRESSION ? CEL : using)}`,
     rest: `${listed}${effect === WARNS ? "WARN" : "REFUSE"}`,
+  };
+}
+
+/**
+ * Plans a built-in rule. An object has one value for each, which hides those of the places around
+ * it. So a check of rows joins the one that applies, and any other value replaces it.
+ * @param {string[]} names
+ * @param {string} key
+ * @param {string} value
+ * @param {AbortSignal} signal
+ * @returns {Promise<Plan>}
+ */
+async function planBuiltIn(names, key, value, signal) {
+  const present = (await builtInRules(names, signal)).nearest.get(key);
+  const own = present?.on === names.join(".") ? present.value : "";
+  const [old, fresh] = [present?.value ?? "off", value].map((one) => rowCheck(key, one));
+  if (key === "rule.rows" && old && fresh && old.effect !== "off" && fresh.effect !== "off") {
+    const both = `${fresh.effect === "warn" ? "warn:" : ""}${old.what} AND ${fresh.what}`;
+    const effect =
+      fresh.effect === "warn"
+        ? "only warns, and refuses nothing"
+        : "refuses, and no longer just warns";
+    return {
+      ...(await replacing(names, key, both, signal, own)),
+      view: notice(
+        "info",
+        `The check ${old.what} of ${present?.on} stays. New rows must pass both.`,
+      ),
+      losses:
+        old.effect === fresh.effect
+          ? []
+          : [`All checks of an object have one effect. So ${old.what} then ${effect}.`],
+    };
+  }
+
+  const rule = text(`${key}=${value.replace(/^warn:/, "")}`);
+  const check = `CHECK COMMIT RULE USING ${rule} ON ${kindOf(names)} ${name(...names)}`;
+  const words =
+    "A check of rows has no dry run. On a table, the statement warns if present rows break it.";
+  const replaces = present && present.value !== value;
+  return {
+    ...(await replacing(names, key, value, signal, own)),
+    view: OF_ROWS.has(key) ? notice("info", words) : html`<${FirstFindings} check=${check} />`,
+    losses: replaces
+      ? [`The setting ${present.value} of ${present.on} no longer applies here.`]
+      : [],
   };
 }
 
@@ -171,10 +212,10 @@ export async function bindRule(names) {
       shown: (/** @type {Row} */ { rule }) => rule === key,
     };
   });
-  const on = (/** @type {Values} */ { catalog, database, table }) => {
-    const all = names ?? [catalog, database, database && table].filter(Boolean);
-    return `${kindOf(all)} ${name(...all)}`;
-  };
+  const on = (/** @type {Values} */ { catalog, database, table }) =>
+    names ?? [catalog, database, database && table].filter(Boolean);
+  const settingOf = (/** @type {Values} */ values) =>
+    `${values.effect === WARNS ? "warn:" : ""}${values[values.rule]}`;
   ask({
     title: names ? `Add a rule to ${names.join(".")}` : "Add a rule",
     verb: "Add rule",
@@ -186,24 +227,15 @@ export async function bindRule(names) {
       ...(await bindingFields(({ rule }) => rule)),
     ],
     statement: (values) => {
-      if (isBinding(values)) {
-        const { using, rest } = clauses(values.rule, values);
-        return `CREATE COMMIT RULE ${name(values.binding)} ${using} ON ${on(values)} ${rest}`;
-      }
-      const value = `${values.effect === WARNS ? "warn:" : ""}${values[values.rule]}`;
-      return `ALTER ${on(values)} SET ${properties({ [values.rule]: value })}`;
+      const all = on(values);
+      if (!isBinding(values)) return setting(all, values.rule, settingOf(values));
+      const { using, rest } = clauses(values.rule, values);
+      return `CREATE COMMIT RULE ${name(values.binding)} ${using} ON ${kindOf(all)} ${name(...all)} ${rest}`;
     },
-    plan: async (statement, signal, values) => {
-      if (isBinding(values)) return dryRun(statement, signal);
-      if (OF_ROWS.has(values.rule)) {
-        const words =
-          "A check of rows has no dry run. On a table, the statement warns if present rows break it.";
-        return { allows: true, view: notice("info", words) };
-      }
-      const rule = text(`${values.rule}=${values[values.rule]}`);
-      const check = `CHECK COMMIT RULE USING ${rule} ON ${on(values)}`;
-      return { allows: true, view: html`<${FirstFindings} check=${check} />` };
-    },
+    plan: (statement, signal, values) =>
+      isBinding(values)
+        ? dryRun(statement, signal)
+        : planBuiltIn(on(values), values.rule, settingOf(values), signal),
     done: "The rule was added",
   });
 }
@@ -228,7 +260,7 @@ async function change(row) {
     fields: await bindingFields(() => kind, row),
     statement: (values) => {
       const { using, rest } = clauses(kind, values, row);
-      return `ALTER COMMIT RULE ${name(row.Name)} ${using} ${rest}`;
+      return `ALTER COMMIT RULE ${name(row.Name)} ${using} ${rest}${ifVersion(row.Version)}`;
     },
     plan: dryRun,
     done: "The rule was changed",
@@ -239,10 +271,9 @@ async function change(row) {
 function drop(row) {
   ask({
     title: `Drop the rule ${row.Name}?`,
-    text: `It will no longer apply to the changes of ${row.Object}.`,
+    loss: () => `The rule and its settings are gone, and it no longer guards ${row.Object}.`,
     verb: "Drop rule",
-    destroys: true,
-    statement: () => `DROP COMMIT RULE ${name(row.Name)}`,
+    statement: () => `DROP COMMIT RULE ${name(row.Name)}${ifVersion(row.Version)}`,
     done: "The rule was dropped",
   });
 }

@@ -8,7 +8,7 @@ import { text } from "../../core/sql.js";
 import { html, onText, useState } from "../../core/view.js";
 import { anchor, badge, button, card, loaded, mono, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
-import { setProperty } from "../lake/definition.js";
+import { removeRule, setProperty } from "../lake/definition.js";
 import { lakeLink } from "../lake/names.js";
 import { checkRule } from "../modules/rules.js";
 import { OF_METADATA, rowCheck } from "./kinds.js";
@@ -21,6 +21,10 @@ const PLACES_MAX = 10;
 
 /** @param {Setting} setting */
 const place = ({ names }) => anchor(names.join("."), lakeLink(...names));
+
+/** @param {Setting} setting */
+const removal = ({ names, key, value }) =>
+  may("ALTER", names) && button("Remove", () => removeRule(names, key, value), "small danger");
 
 /** @param {Found} found */
 function rowChecks({ settings, read, total, denied, failures }) {
@@ -39,7 +43,7 @@ function rowChecks({ settings, read, total, denied, failures }) {
       ["Property", (one) => mono(one.key)],
       ["Check", (one) => (one.key === "rule.rows" ? mono(one.what) : one.what), "wide"],
       ["Effect", (one) => badge(one.effect, one.effect === "warn" ? "warn" : "")],
-      ["", change, "actions"],
+      ["", (one) => [change(one), removal(one)], "actions"],
     ],
     isWhole ? "No check of rows is set." : "No check of rows is set on the objects that were read.",
   );
@@ -49,7 +53,9 @@ function rowChecks({ settings, read, total, denied, failures }) {
 function otherRules(settings) {
   const places = (/** @type {string} */ key) => {
     const all = settings.filter((one) => one.key === key);
-    const lines = all.map((one) => html`<div>${place(one)} ${muted(one.value)}</div>`);
+    const lines = all.map(
+      (one) => html`<div>${place(one)} ${muted(one.value)} ${removal(one)}</div>`,
+    );
     const rest = lines.splice(PLACES_MAX);
     const more = html`<details><summary>${count(rest.length)} more</summary>${rest}</details>`;
     return [lines, rest.length > 0 && more];

@@ -300,6 +300,9 @@ impl HostCommand {
         in_force.require(match self {
             Self::MarkShipped { .. } => Feature::ShippedMarks,
             Self::Alter(MembershipChange::Replace { .. }) => Feature::Replacements,
+            Self::ModuleCommand(ModuleCommand::DeactivateVersion { .. }) => {
+                Feature::VersionConflicts
+            }
             Self::Beside { .. }
             | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
             | Self::Account(AccountCommand::GrantModule { .. }) => Feature::ModulesBeside,

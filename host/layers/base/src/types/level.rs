@@ -130,6 +130,8 @@ pub enum Feature {
     BoundedEntries,
     /// One command replaces a frontend that has lost its log.
     Replacements,
+    /// A deactivation may name its version, and another active version is a conflict.
+    VersionConflicts,
 }
 
 impl Feature {
@@ -163,6 +165,7 @@ impl Feature {
             | Self::KeyHorizons
             | Self::BoundedEntries
             | Self::Replacements
+            | Self::VersionConflicts
             | Self::CallOrder
             | Self::CautiousSwaps
             | Self::JobsWaitAfterLeap => Level::TENTH,

@@ -42,10 +42,18 @@ pub enum ModuleCommand {
         /// The name of the module.
         name: String,
     },
+    /// Deactivates a module only if it still has the version that the user has seen.
+    DeactivateVersion {
+        /// The name of the module.
+        name: String,
+        /// The digest of that version.
+        expected: ModuleDigest,
+    },
 }
 codec!(enum ModuleCommand {
     0 = Activate(request), 1 = RunScheduled { since }, 2 = CancelScheduled, 3 = Retire { digest },
     4 = Purge { name }, 5 = PurgeStep { since }, 6 = Deactivate { name },
+    7 = DeactivateVersion { name, expected },
 });
 
 /// A command that exists for the default module and for each module beside it.
@@ -238,6 +246,10 @@ mod tests {
             (ModuleCommand::Purge { name: "kv".into() }, b"\x04\x02kv".to_vec()),
             (ModuleCommand::PurgeStep { since: Lsn(300) }, b"\x05\xac\x02".to_vec()),
             (ModuleCommand::Deactivate { name: "kv".into() }, b"\x06\x02kv".to_vec()),
+            (
+                ModuleCommand::DeactivateVersion { name: "kv".into(), expected: to },
+                [b"\x07\x02kv", digest].concat(),
+            ),
         ];
         for (command, expected) in commands {
             assert_eq!(command.pack(), expected);

@@ -11,10 +11,9 @@
 //! | `POST /api/v1/console/statement` | the result of a statement |
 //! | `GET /api/v1/console/modules` | the active modules that the user may use |
 //! | `GET /api/v1/console/description` | the tables, calls and statements of one of them |
-//! | `POST /api/v1/console/call` | the answer of a service to a call |
-//! | `POST /api/v1/console/watch` | the results of live queries, as a stream |
+//! | `/api/v1/console/modules/NAME/..` | a service's calls and live queries, as at `rest_port` |
 //! | `POST /api/v1/console/module` | the installation of the body as a module |
-//! | `GET /api/v1/console/metrics` | the same as `/metrics` |
+//! | `GET /api/v1/console/metrics` | `/metrics`, without the names that the user may not see |
 //! | `/api/v1/providers/..` | the steps of a login at an identity provider |
 //!
 //! [`lake`] has the routes that only the pages for the catalog need.
@@ -27,7 +26,6 @@ mod lake;
 mod modules;
 mod provider;
 mod service_call;
-mod watch;
 
 use std::sync::Arc;
 
@@ -50,10 +48,10 @@ pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn Fro
         .route("/api/v1/console/statement", post(calls::statement))
         .route("/api/v1/console/modules", get(modules::list))
         .route("/api/v1/console/description", get(modules::describe))
-        .route("/api/v1/console/call", post(service_call::call))
-        .route("/api/v1/console/watch", post(watch::watch))
+        .route("/api/v1/console/modules/{module}/{call}", post(service_call::call))
+        .route("/api/v1/console/modules/{module}/openapi.json", get(service_call::call))
         .route("/api/v1/console/module", post(calls::install))
-        .route("/api/v1/console/metrics", get(metrics::metrics))
+        .route("/api/v1/console/metrics", get(metrics::of_user))
         .merge(lake::routes())
         .layer(middleware::from_fn_with_state(Arc::clone(services), calls::identify));
     Router::new()

@@ -13,15 +13,19 @@ mod modules;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use quorate_base::prometheus::MetricsText as Text;
+use quorate_sql::SystemPrivilege;
 
 use super::Services;
+use crate::access::Login;
 use crate::security::TlsStatus;
 use crate::session::trace::{BOUNDS_US, Durations, Operation};
-use crate::session::{Counted, DocumentCounts, FrontendStatus, HealthReport, HttpCounted};
+use crate::session::{
+    Counted, DocumentCounts, FrontendServices, FrontendStatus, HealthReport, HttpCounted,
+};
 use crate::types::{LATENCY_BOUNDS_US, LatencyCounts, Rejection};
 
 const CONTENT: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -30,6 +34,32 @@ const MICROS: f64 = 1e6;
 const QUANTILES: [f64; 5] = [0.75, 0.95, 0.98, 0.99, 0.999];
 
 pub(super) async fn metrics(State(services): Services) -> Response {
+    ([(CONTENT_TYPE, CONTENT)], all(&*services).await).into_response()
+}
+
+/// Returns the metrics for the console. Labels can name modules, catalogs, rules and frontends, so
+/// a user without `OPERATE` gets only the labels that pages need and that hide nothing.
+pub(super) async fn of_user(
+    State(services): Services,
+    Extension(login): Extension<Login>,
+) -> Response {
+    let mut text = all(&*services).await;
+    let sessions = services.sessions();
+    if !sessions.logins().accounts().may(&login.caller, SystemPrivilege::Operate) {
+        let active = sessions.backend().active_modules(&login.caller);
+        let usable = active.iter().filter(|module| module.refusal.is_none());
+        let labels = usable.map(|module| format!("module=\"{}\"", module.description.name));
+        let shown: Vec<String> = labels.chain(["stage=".to_owned()]).collect();
+        let is_shown = |line: &&str| match line.split_once('{') {
+            Some((_, labels)) => shown.iter().any(|first| labels.starts_with(first.as_str())),
+            None => true,
+        };
+        text = text.split_inclusive('\n').filter(is_shown).collect();
+    }
+    ([(CONTENT_TYPE, CONTENT)], text).into_response()
+}
+
+async fn all(services: &dyn FrontendServices) -> String {
     let config = services.config();
     let process = tokio::task::spawn_blocking(move || process::measure(&config.meta_dir)).await;
     let sessions = services.sessions();
@@ -45,8 +75,7 @@ pub(super) async fn metrics(State(services): Services) -> Response {
         is_open: sessions.logins().accounts().is_open(),
         audit_dropped: sessions.audit().dropped(),
     };
-    let text = facts.render() + &services.added_metrics() + &process.unwrap_or_default();
-    ([(CONTENT_TYPE, CONTENT)], text).into_response()
+    facts.render() + &services.added_metrics() + &process.unwrap_or_default()
 }
 
 /// Returns the metrics of a frontend that still starts.

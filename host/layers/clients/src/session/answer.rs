@@ -108,7 +108,10 @@ impl Session {
     }
 
     /// Returns the accounts after everything that the client has seen, for example its own `GRANT`.
-    async fn recent_accounts(&self, running: &Running) -> Result<Arc<Accounts>, Failure> {
+    pub(super) async fn recent_accounts(
+        &self,
+        running: &Running,
+    ) -> Result<Arc<Accounts>, Failure> {
         let backend = self.sessions.backend();
         let waited = backend.execute(self.context(running), Statement::Wait);
         running.wait(Effect::None, waited).await?;

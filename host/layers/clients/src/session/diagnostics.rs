@@ -1,10 +1,13 @@
 //! The warnings and the error of the last statement, for `SHOW WARNINGS` and `SHOW ERRORS`.
 
 use quorate_sql::Limit;
-use quorate_wire::{Column, ColumnType, Failure, Reply, Value, Warning};
+use quorate_wire::{Column, ColumnType, Failure, Reply, Value, Warning, codec};
 
 /// Maximum number of warnings that are kept and counted, as in MySQL's `max_error_count`.
 const WARNINGS_MAX: usize = 1024;
+
+/// Maximum number of warnings of a carried session, which must fit into a request.
+const CARRIED_WARNINGS_MAX: usize = 128;
 
 /// Maximum length of the message of an error or a warning, in bytes. Messages quote the text of the
 /// client, and gRPC sends them in a header of limited size.
@@ -28,8 +31,15 @@ pub(super) struct Diagnostics {
     /// True if a later statement has asked for the conditions, and so has kept them.
     are_kept: bool,
 }
+codec!(struct Diagnostics { conditions, failed, are_kept });
 
 impl Diagnostics {
+    /// Returns the part that a client carries to its next statement.
+    pub fn carried(mut self) -> Self {
+        self.conditions.truncate(CARRIED_WARNINGS_MAX);
+        self
+    }
+
     /// Stores the warnings or the error of a statement, in place of those of the previous one.
     pub fn record(&mut self, result: &Result<Reply, Failure>) {
         self.failed = result.is_err();

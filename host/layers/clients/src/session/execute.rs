@@ -305,6 +305,10 @@ impl Session {
 
     pub(super) fn record(&mut self, result: &Result<Reply, Failure>) {
         self.diagnostics.record(result);
+        self.store_counts();
+    }
+
+    pub(super) fn store_counts(&mut self) {
         self.store("warning_count", signed(self.diagnostics.count()));
         self.store("error_count", signed(self.diagnostics.error_count()));
     }

@@ -115,12 +115,6 @@ impl HttpReply {
         Self { status, headers: vec![header], body: vec![format!("{text}\n").into()] }
     }
 
-    /// Returns the value of the header that has the [`Verdict`].
-    pub(crate) fn outcome(&self) -> Option<&str> {
-        let header = self.headers.iter().find(|header| header.name == Verdict::HEADER);
-        header.map(|header| header.value.as_str())
-    }
-
     fn set_header(&mut self, name: &str, value: &str) {
         self.headers.retain(|header| !header.name.eq_ignore_ascii_case(name));
         self.headers.push(Header { name: name.to_owned(), value: value.to_owned() });

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPrivilege};
 use quorate_wire::roles::actor_mark;
-use quorate_wire::{Failure, errors};
+use quorate_wire::{Failure, codec, errors};
 
 use crate::access::{Login, Logins};
 use crate::state_machine::{Accounts, ROOT_USER};
@@ -35,6 +35,13 @@ pub(super) struct Identity {
     account: String,
     roles: String,
 }
+
+/// A user for whom a session has run, with the roles that it had chosen.
+pub(super) struct UserStep {
+    user: u64,
+    pub roles: Option<Vec<u64>>,
+}
+codec!(struct UserStep { user, roles });
 
 impl Identity {
     /// Returns the identity of a session whose client has not authenticated.
@@ -186,6 +193,49 @@ impl Identity {
             }
         };
         self.switch_to(target, accounts)
+    }
+
+    /// Returns the way from the login's user to the present one.
+    pub fn steps(&self) -> Vec<UserStep> {
+        let mut steps = vec![UserStep { user: self.user, roles: self.chosen.clone() }];
+        let mut user = self.user;
+        // Each caller was reached before the user that it chose, so the way leads to the login.
+        while let Some(by) = self.impersonated.get(&user) {
+            user = by.id;
+            steps.push(UserStep { user, roles: Some(by.roles.clone()) });
+            if self.login.as_ref().is_none_or(|login| login.caller.id == user) {
+                break;
+            }
+        }
+        steps.reverse();
+        steps
+    }
+
+    /// Takes these [`steps`](Self::steps) again. The first one is for the login's user, whichever
+    /// it names. Roles that a user lacks, or that the login does not allow, stay inactive.
+    ///
+    /// # Errors
+    /// 5203 if a user may not impersonate the next one, and those of [`refresh`](Self::refresh).
+    pub fn resume(
+        &mut self,
+        steps: Vec<UserStep>,
+        accounts: &Arc<Accounts>,
+    ) -> Result<(), Failure> {
+        for (at, UserStep { user, mut roles }) in steps.into_iter().enumerate() {
+            if at > 0 {
+                if !accounts.may_impersonate(&self.caller, user) {
+                    let object = "the USER of EXECUTE AS";
+                    return Err(accounts.denied(&self.caller, "IMPERSONATE", object));
+                }
+                self.switch_to(user, accounts)?;
+            }
+            if let (Some(roles), Some(allowed)) = (&mut roles, &self.allowed) {
+                roles.retain(|role| allowed.contains(role));
+            }
+            (self.chosen, self.accounts) = (roles, None);
+            self.refresh(accounts)?;
+        }
+        Ok(())
     }
 
     /// Continues as the user for whom the login acts, with the default roles of that user.

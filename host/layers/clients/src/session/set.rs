@@ -77,6 +77,28 @@ impl Session {
         result
     }
 
+    /// Sets the variables of a carried session, with the checks of `SET`. The module is left to
+    /// each statement, so that the client can still leave one that is no longer active.
+    pub(super) fn resume_variables(
+        &mut self,
+        values: BTreeMap<String, Value>,
+        user_values: BTreeMap<String, Value>,
+    ) -> Result<(), Failure> {
+        let mut draft = self.draft();
+        for (name, value) in values {
+            if draft.values.get(&name) != Some(&value) {
+                draft.assign(Scope::Session, &name, Some(value))?;
+            }
+        }
+        for (name, value) in user_values {
+            draft.assign_user(&name, value)?;
+        }
+        self.user_values_held = query::Held::existing(&self.memory, bytes(&draft.user_values));
+        self.values = SessionValues::new(draft.values);
+        self.user_values = draft.user_values;
+        Ok(())
+    }
+
     /// Executes `SET [scope] TRANSACTION`.
     pub(super) async fn set_transaction(
         &mut self,

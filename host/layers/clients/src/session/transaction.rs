@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use quorate_sql::{Completion, TokenKind, TransactionMode, tokens};
-use quorate_wire::{Failure, Reply, Value, errors};
+use quorate_wire::{Codec, DecodeError, Failure, Reader, Reply, Value, Writer, codec, errors};
 
 use crate::contract::is_shipped;
 use crate::session::running::{Effect, Running};
@@ -76,12 +76,26 @@ pub(super) struct Transaction {
     /// The savepoints after which nothing was changed.
     clean_savepoints: BTreeSet<String>,
     /// True from `LOCK TABLES` to `UNLOCK TABLES` or `BEGIN`.
-    has_locks: bool,
+    pub has_locks: bool,
     /// True if the client believes that it keeps other writers out, which no snapshot does.
     has_write_locks: bool,
     modes: Modes,
     /// The snapshot, from the first statement that relies on one.
     pub snapshot: Option<TransactionSnapshot>,
+}
+codec!(struct Transaction {
+    open, written, clean_savepoints, has_locks, has_write_locks, modes, snapshot as LeftOut,
+});
+
+/// Leaves the snapshot out of a carried session, which never has one.
+struct LeftOut(Option<TransactionSnapshot>);
+
+impl Codec for LeftOut {
+    fn encode(&self, _: &mut Writer) {}
+
+    fn decode(_: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self(None))
+    }
 }
 
 /// The modes that replace those of the session for one transaction.
@@ -90,6 +104,7 @@ struct Modes {
     is_read_only: Option<bool>,
     needs_snapshot: Option<bool>,
 }
+codec!(struct Modes { is_read_only, needs_snapshot });
 
 impl Transaction {
     /// Sets the modes of this transaction, or of the next one if none has begun.
@@ -161,7 +176,8 @@ impl Session {
         &mut self,
         demands: TransactionDemands,
     ) -> Option<TransactionSnapshot> {
-        if !demands.needs_snapshot || self.has_one_statement || self.transaction.has_write_locks {
+        let ends_with_statement = self.has_one_statement || self.is_carried;
+        if !demands.needs_snapshot || ends_with_statement || self.transaction.has_write_locks {
             return None;
         }
         Some(self.transaction.snapshot.get_or_insert_default().clone())

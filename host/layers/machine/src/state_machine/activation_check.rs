@@ -9,7 +9,7 @@ use crate::state_machine::layout::{Consent, Review};
 use crate::state_machine::place::BESIDE_MAX;
 use crate::state_machine::registry::{Installed, Registry};
 use crate::types::{
-    AckPolicy, ActivationRequest, BreakToken, BreakingApproval, ModuleDigest, NodeId,
+    AckPolicy, ActivationRequest, BreakToken, BreakingApproval, Feature, ModuleDigest, NodeId,
 };
 
 /// Maximum number of breaking changes that are listed. Further ones are only counted.
@@ -205,7 +205,9 @@ impl Registry {
         let active = self.place(place).digest();
         if active != order.expected {
             let message = format!("{} is active, not {}", name(active), name(order.expected));
-            return Err(refused(message));
+            let is_conflict = self.level.has(Feature::VersionConflicts);
+            let code = if is_conflict { errors::CONFLICT } else { errors::OTHER };
+            return Err(Failure::of(code, message));
         }
         if active == Some(order.to) {
             return Err(refused(format!("{} is active already", name(active))));

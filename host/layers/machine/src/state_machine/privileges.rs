@@ -63,7 +63,8 @@ pub fn needed(command: &HostCommand) -> Access {
             | ModuleCommand::CancelScheduled
             | ModuleCommand::Retire { .. }
             | ModuleCommand::Purge { .. }
-            | ModuleCommand::Deactivate { .. },
+            | ModuleCommand::Deactivate { .. }
+            | ModuleCommand::DeactivateVersion { .. },
         )
         | HostCommand::Beside {
             command: PlaceCommand::Activate(_) | PlaceCommand::CancelScheduled,

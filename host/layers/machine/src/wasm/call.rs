@@ -331,13 +331,15 @@ pub(super) struct MemoryLimit {
     pub held_bytes: usize,
     /// True if the memory was not allowed to grow.
     pub has_refused: bool,
-    /// Charges the memory of a read-only call before it grows. A refusal ends the call.
+    /// Charges the memory of a read-only call or a trial before it grows. A refusal ends the call.
     pub meter: Option<Meter>,
+    /// The memory of a trial's writes, which the meter charges too.
+    pub written_bytes: usize,
 }
 
 impl MemoryLimit {
     pub fn new(bytes: u64) -> Self {
-        Self { bytes, held_bytes: 0, has_refused: false, meter: None }
+        Self { bytes, held_bytes: 0, has_refused: false, meter: None, written_bytes: 0 }
     }
 }
 
@@ -354,7 +356,7 @@ impl ResourceLimiter for MemoryLimit {
         }
         if allowed {
             if let Some(meter) = &mut self.meter {
-                meter(desired)?;
+                meter(desired + self.written_bytes)?;
             }
             self.held_bytes = desired;
         }

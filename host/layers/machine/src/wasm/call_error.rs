@@ -54,10 +54,10 @@ impl From<ViewError> for Fault {
 /// The reason why a read-only call gave no answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// The module refused.
+    /// The module refused, or exceeded a limit.
     #[error(transparent)]
     Failure(#[from] Failure),
-    /// The module trapped, exceeded a limit or returned bytes that cannot be decoded.
+    /// The module trapped, or returned bytes that cannot be decoded.
     #[error("the module aborted: {0}")]
     Trap(String),
     /// The deadline passed while the call ran or waited for a slot.
@@ -91,9 +91,15 @@ impl ReadError {
 /// The error that an import raises to end the call that used it.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::wasm) enum ImportError {
-    /// A limit of the interface was exceeded.
+    /// A limit of replicated calls was exceeded.
     #[error("limit exceeded by {0}")]
     Limit(&'static str),
+    /// A limit that read-only calls can reach too was exceeded, with its number of bytes.
+    #[error("limit exceeded by {0}")]
+    ByteLimit(&'static str, usize),
+    /// A limit that read-only calls can reach too was exceeded, with its number of items.
+    #[error("limit exceeded by {0}")]
+    CountLimit(&'static str, usize),
     /// The call used an import that it may not use, or passed malformed bytes.
     #[error("{0}")]
     Breach(&'static str),
@@ -106,6 +112,18 @@ pub(in crate::wasm) enum ImportError {
     /// This frontend failed; the module is not the cause.
     #[error(transparent)]
     Fault(#[from] Fault),
+}
+
+impl ImportError {
+    /// Returns the error for the client of a read-only call, if that has exceeded a limit.
+    pub fn too_large(&self) -> Option<Failure> {
+        let message = match self {
+            Self::ByteLimit(_, bytes_max) => format!("{self}: at most {bytes_max} bytes"),
+            Self::CountLimit(_, count_max) => format!("{self}: at most {count_max}"),
+            _ => return None,
+        };
+        Some(Failure::of(errors::TOO_LARGE, format!("{message}; nothing was changed")))
+    }
 }
 
 impl From<ViewError> for ImportError {
@@ -241,7 +259,9 @@ impl From<wasmtime::Error> for CallError {
     fn from(error: wasmtime::Error) -> Self {
         let why = || TrapReason::of(&error);
         match error.downcast_ref::<ImportError>() {
-            Some(ImportError::Limit(_)) => return Self::Rejected(Rejection::Limit, why()),
+            Some(
+                ImportError::Limit(_) | ImportError::ByteLimit(..) | ImportError::CountLimit(..),
+            ) => return Self::Rejected(Rejection::Limit, why()),
             Some(ImportError::Breach(_) | ImportError::Panic(_)) => {
                 return Self::Rejected(Rejection::Aborted, why());
             }

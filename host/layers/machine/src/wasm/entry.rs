@@ -394,12 +394,13 @@ impl EntryRun {
         let name = Arc::clone(&self.module.name);
         let mut call = Call::new(name, self.prefix.clone(), &self.limits, true);
         call.tracer = self.tracer.clone().filter(Tracer::traces_imports);
-        self.module
-            .compiled()
-            .map_err(CallError::Fault)?
-            .apply
-            .start(call, None)
-            .map_err(CallError::from)
+        let compiled = self.module.compiled().map_err(CallError::Fault)?;
+
+        // A trial decides nothing, so it may end as a fault when the clients' memory is used up.
+        if self.is_trial {
+            call.memory.meter = compiled.limiter.meter();
+        }
+        compiled.apply.start(call, None).map_err(CallError::from)
     }
 
     /// Turns the error that ended a call into the replicated outcome of its command. Fails if the

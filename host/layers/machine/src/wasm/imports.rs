@@ -25,6 +25,7 @@ use wasmtime::component::{LinkerInstance, WasmList, WasmStr};
 use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
 use super::call_error::{ImportError, panic_in};
+use super::entry::REPLY_BYTES_MAX;
 use super::overlay::successor;
 use super::prices::Prices;
 use super::tracer::{Data, Datum, SHOWN_PAIRS_MAX};
@@ -36,7 +37,7 @@ use crate::types::{Pairs, Range, Scan};
 /// The maximum length of a key in the module's store, in bytes.
 pub const KEY_BYTES_MAX: usize = 4 << 10;
 /// The maximum length of a value in the module's store, in bytes.
-pub const VALUE_BYTES_MAX: usize = 1 << 20;
+const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of rows that a scan may ask for.
 pub const PAGE_ROWS_MAX: u32 = 1024;
 /// The maximum bytes of keys and values in one page of a scan. A larger first pair is returned
@@ -65,9 +66,26 @@ pub const WRITTEN_ROWS_MAX: usize = 1_000_000;
 /// dropped. These limits change no outcome.
 const TRACE_LINES_MAX: u32 = 64;
 const TRACE_LINE_BYTES_MAX: usize = 1 << 10;
+/// The memory that a trial is charged for a written row besides its key and value, in bytes.
+const ROW_BYTES: usize = 192;
 
 pub(super) type Cx<'a> = StoreContextMut<'a, Call>;
 type List = WasmList<u8>;
+
+/// Returns the size limits of a command as a sentence for its client.
+pub fn command_limits() -> String {
+    let [key, job_key, payload] =
+        [KEY_BYTES_MAX, JOB_KEY_BYTES_MAX, JOB_PAYLOAD_BYTES_MAX].map(|bytes| bytes >> 10);
+    let [value, reply, events] =
+        [VALUE_BYTES_MAX, REPLY_BYTES_MAX, EVENT_BYTES_MAX].map(|bytes| bytes >> 20);
+    format!(
+        "A command may write {} MiB in {WRITTEN_ROWS_MAX} rows, with keys of {key} KiB and values \
+         of {value} MiB; reply with {reply} MiB; publish {EVENTS_MAX} events with {events} MiB in \
+         all; and change {JOB_CHANGES_MAX} jobs, with keys of {job_key} KiB and payloads of \
+         {payload} KiB",
+        WRITTEN_BYTES_MAX >> 20
+    )
+}
 
 pub(super) fn link_context(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("current", current)?;
@@ -127,13 +145,13 @@ fn get_many(mut cx: Cx<'_>, (keys,): (List,)) -> wasmtime::Result<(Vec<u8>,)> {
     let mut out = Writer::new();
     for key in &asked {
         if key.len() > KEY_BYTES_MAX {
-            return Err(ImportError::Limit("a key").into());
+            return Err(ImportError::ByteLimit("a key", KEY_BYTES_MAX).into());
         }
         let full = [&cx.data().prefix[..], key].concat();
         let value = cx.data().space.get(&full).map_err(ImportError::from)?;
         out.optional_bytes(value.as_deref());
         if out.len() > MANY_BYTES_MAX {
-            return Err(ImportError::Limit("the values of a get-many").into());
+            return Err(ImportError::ByteLimit("the values of a get-many", MANY_BYTES_MAX).into());
         }
     }
     charge(&mut cx, |_| 0, out.len())?;
@@ -149,7 +167,7 @@ fn put(mut cx: Cx<'_>, (key, value): (List, List)) -> wasmtime::Result<()> {
     let value = Bytes::copy_from_slice(bounded(&cx, &value, VALUE_BYTES_MAX, "a value")?);
     charge(&mut cx, |price| price.call + price.write, key.len() + value.len())?;
     cx.data_mut().space.put(key, value);
-    check_written(&cx)?;
+    check_written(&mut cx)?;
     given(&cx, Vec::new);
     Ok(())
 }
@@ -160,7 +178,7 @@ fn delete(mut cx: Cx<'_>, (key,): (List,)) -> wasmtime::Result<()> {
     let key = full_key(&cx, &key, KEY_BYTES_MAX)?;
     charge(&mut cx, |price| price.call + price.write, key.len())?;
     cx.data_mut().space.delete(key);
-    check_written(&cx)?;
+    check_written(&mut cx)?;
     given(&cx, Vec::new);
     Ok(())
 }
@@ -182,7 +200,7 @@ pub(super) fn delete_range(
         let step = cx.data_mut().space.delete_step(&low, &high, left).map_err(ImportError::from)?;
         (rows, next) = (rows + step.rows, step.next);
         charge(&mut cx, |price| price.seek + step.rows * (price.row + price.write), step.bytes)?;
-        check_written(&cx)?;
+        check_written(&mut cx)?;
     }
     let own = cx.data().prefix.len();
     let next = next.map(|next| next[own..].to_vec());
@@ -201,7 +219,7 @@ fn scan(
     });
     cx.data().may_read()?;
     if !(1..=PAGE_ROWS_MAX).contains(&max_rows) {
-        return Err(ImportError::Limit("the rows of a page").into());
+        return Err(ImportError::CountLimit("the rows of a page", PAGE_ROWS_MAX as usize).into());
     }
     let (low, high) = bounds(&cx, &low, &high)?;
     let range = Range { low: &low, high: &high, reverse };
@@ -402,7 +420,10 @@ fn bounded<'a>(
     bytes_max: usize,
     what: &'static str,
 ) -> Result<&'a [u8], ImportError> {
-    if list.len() > bytes_max { Err(ImportError::Limit(what)) } else { Ok(list.as_le_slice(cx)) }
+    if list.len() > bytes_max {
+        return Err(ImportError::ByteLimit(what, bytes_max));
+    }
+    Ok(list.as_le_slice(cx))
 }
 
 /// Returns a key of the module with its prefix, as the store has it.
@@ -417,10 +438,14 @@ fn bounds(cx: &Cx<'_>, low: &List, high: &List) -> Result<(Bytes, Bytes), Import
     Ok((full_key(cx, low, KEY_BYTES_MAX + 1)?, full_key(cx, high, KEY_BYTES_MAX + 1)?))
 }
 
-fn check_written(cx: &Cx<'_>) -> wasmtime::Result<()> {
-    let Call { space, written_rows_max, .. } = cx.data();
+fn check_written(cx: &mut Cx<'_>) -> wasmtime::Result<()> {
+    let Call { space, written_rows_max, memory, .. } = cx.data_mut();
     if space.written_bytes() > WRITTEN_BYTES_MAX || space.top().len() > *written_rows_max {
         return Err(ImportError::Limit("a command's writes").into());
+    }
+    if let Some(meter) = &mut memory.meter {
+        memory.written_bytes = space.written_bytes() as usize + space.top().len() * ROW_BYTES;
+        meter(memory.held_bytes + memory.written_bytes)?;
     }
     Ok(())
 }

@@ -16,7 +16,7 @@ use quorate_wire::{
 
 use super::abi::{self, CheckPage, ClientSession, RelationPage, Request};
 use super::call::{Call, EntryContext, EvaluationNotes, Mode, Named};
-use super::call_error::{CallError, ReadError};
+use super::call_error::{CallError, ImportError, ReadError};
 use super::description;
 use super::engine::READ_MEMORY_BYTES_MAX;
 use super::evaluation::{Document, Evaluation};
@@ -61,8 +61,6 @@ pub struct ReadCall {
 enum Purpose {
     /// `evaluate`, with which every write begins. Some slots are reserved for it.
     Evaluation,
-    /// The same for an HTTP request, whose client needs a status that tells if it is too large.
-    Http,
     /// `http-failure`, which ends a request. It may use the reserved slots, but not the store.
     Failure,
     /// One page of rows or findings, or the description of a relation.
@@ -107,9 +105,7 @@ impl Module {
         }
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
-        let is_http = matches!(request, Request::Http(_));
-        let purpose = if is_http { Purpose::Http } else { Purpose::Evaluation };
-        let ran = self.read(call, purpose, kind, |live, exports| {
+        let ran = self.read(call, Purpose::Evaluation, kind, |live, exports| {
             exports.evaluate(live, (session, request, &documents[..]), given).map(Ok)
         });
         match ran {
@@ -268,6 +264,8 @@ impl Module {
         {
             return Err(refusal.clone().into());
         }
+        let import_error = ran.as_ref().err().and_then(|it| it.downcast_ref::<ImportError>());
+        let too_large = import_error.and_then(ImportError::too_large);
         match ran {
             Ok((live, answer)) => {
                 if !is_live_query {
@@ -283,7 +281,7 @@ impl Module {
                         %module, lsn, kind, within = why.within(),
                         "a read-only call was ended: {}", why.reason
                     );
-                    trapped(purpose, why.reason, held_bytes)
+                    too_large.map_or_else(|| trapped(why.reason, held_bytes), ReadError::Failure)
                 }
                 CallError::Deadline => ReadError::Deadline,
                 CallError::Fault(fault) => ReadError::Fault(fault),
@@ -305,13 +303,13 @@ impl Compiled {
 
 /// Returns the error for a trap. A module traps if it gets no more memory, and it may have asked
 /// for as much again as it has.
-fn trapped(purpose: Purpose, reason: String, held_bytes: usize) -> ReadError {
-    if purpose != Purpose::Http || held_bytes as u64 <= READ_MEMORY_BYTES_MAX / 2 {
+fn trapped(reason: String, held_bytes: usize) -> ReadError {
+    if held_bytes as u64 <= READ_MEMORY_BYTES_MAX / 2 {
         return ReadError::Trap(reason);
     }
     let message = format!(
-        "the module aborted while it used {held_bytes} of its {READ_MEMORY_BYTES_MAX} bytes of memory \
-         ({reason}); send less at once, or make the object smaller"
+        "the module aborted while it used {held_bytes} of its {READ_MEMORY_BYTES_MAX} bytes of \
+         memory; send less at once, or make the object smaller"
     );
     Failure::of(errors::MEMORY_LIMIT, message).into()
 }

@@ -104,7 +104,7 @@ pub(super) fn query(sql: &str, pipes_concatenate: bool) -> Result<Parsed, Failur
 }
 
 /// Returns a query with blanks in place of its comments, if one of them may begin with `--`. The
-/// parser takes `--` for two operators if no blank follows, but StarRocks always for a comment.
+/// parser, unlike MySQL, takes `--` for two operators before a control character and at the end.
 /// A no-break space becomes a blank too, as in all other statements. The parser would take it for
 /// a letter.
 fn without_comments(sql: &str) -> Result<Cow<'_, str>, Failure> {
@@ -115,7 +115,13 @@ fn without_comments(sql: &str) -> Result<Cow<'_, str>, Failure> {
     let (mut plain, mut at) = (String::with_capacity(sql.len()), 0);
     let blank = |c: char| if c == '\n' { c } else { ' ' };
     for token in tokens {
-        plain.extend(sql[at..token.start].chars().map(blank));
+        let gap = &sql[at..token.start];
+        // A blank would turn two minus signs into a comment.
+        if plain.ends_with("--") {
+            plain.push_str(gap);
+        } else {
+            plain.extend(gap.chars().map(blank));
+        }
         plain.push_str(token.text);
         at = token.end();
     }

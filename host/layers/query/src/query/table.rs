@@ -41,8 +41,11 @@ const NARROWED_BY_BOUND: f64 = 4.0;
 const START_COST: f64 = 20.0;
 /// The columns for which a relation has no index, and only leaves out the other rows. One value is
 /// worth handing down, but a scan for each value of a list or a join costs more than it saves.
-const UNINDEXED: [(&str, &str, &str); 2] =
-    [("information_schema", "columns", "COLUMN_NAME"), (HOST_DATABASE, "changes", "Object")];
+const UNINDEXED: [(&str, &str, &str); 3] = [
+    ("information_schema", "columns", "COLUMN_NAME"),
+    (HOST_DATABASE, "changes", "Object"),
+    (HOST_DATABASE, "changes", "CurrentName"),
+];
 
 /// A relation, and the view from which it is read.
 pub(super) struct Source {

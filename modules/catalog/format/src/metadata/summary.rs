@@ -38,8 +38,8 @@ pub const NAMES_MAX: usize = 100;
 /// A change of a table or view, in comparison with its previous document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Summary {
-    /// The kind of change: `create`, the operation of the newest snapshot (`append`, `overwrite`,
-    /// `delete` or `replace`), `rollback`, `expire`, or `alter` for everything else.
+    /// The kind of change: `create`, the operation of all new snapshots together (`append`,
+    /// `overwrite`, `delete` or `replace`), `rollback`, `expire`, or `alter` for everything else.
     pub operation: String,
     /// The version of the format.
     pub format_version: u64,
@@ -238,8 +238,15 @@ fn schema_json<'t>(table: &'t Table<'_>) -> Result<&'t str> {
 /// Names the kind of change.
 fn operation<'s>(old: Option<&Table<'_>>, new: &Table<'_>, summary: &'s Summary) -> &'s str {
     let Some(old) = old else { return "create" };
-    if let Some(last) = summary.added.last() {
-        &last.operation
+
+    // A compaction (`replace`) changes no row, so the other snapshots name the commit. If those
+    // differ, as the `delete` and the `append` of PyIceberg's `overwrite` do, rows go and come.
+    let mut writes = summary.added.iter().filter(|one| one.operation != "replace");
+    if let Some(first) = writes.next() {
+        let is_uniform = writes.all(|one| one.operation == first.operation);
+        if is_uniform { first.operation.as_str() } else { "overwrite" }
+    } else if !summary.added.is_empty() {
+        "replace"
     } else if new.current_snapshot_id != old.current_snapshot_id {
         "rollback"
     } else if !summary.removed.is_empty() {

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use quorate_sql::Comparison::{self, Equal, Greater, GreaterOrEqual, Less, LessOrEqual};
-use quorate_sql::{Token, TokenKind, tokens};
+use quorate_sql::{Token, TokenKind, stored_tokens};
 
 use super::statistics::Spread;
 use super::value::Value;
@@ -26,7 +26,7 @@ pub fn parse(text: &str) -> Result<Vec<Term>, String> {
     if text.chars().count() > CONDITION_CHARS_MAX {
         return Err(format!("a condition has at most {CONDITION_CHARS_MAX} characters"));
     }
-    let tokens = tokens(text).map_err(|why| why.to_string())?;
+    let tokens = stored_tokens(text).map_err(|why| why.to_string())?;
     let mut parser = ConditionParser(&tokens);
     parser.terms().map_err(|expected| match parser.0.first() {
         Some(found) => format!("expected {expected} at: {}", short(&text[found.start..])),
@@ -196,5 +196,17 @@ impl fmt::Display for Test {
             None => write!(f, "{} IS NOT NULL", self.leaf.name),
             Some((how, _, text)) => write!(f, "{} {} {text}", self.leaf.name, how.keyword()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_condition_keeps_its_comment_without_a_blank() {
+        let plain = parse("amount >= 0");
+        assert!(plain.is_ok());
+        assert_eq!(parse("amount >= 0 --cents"), plain);
     }
 }

@@ -40,7 +40,7 @@ use crate::state::owners::{Folder, Role};
 use crate::state::publication::PublicationEdit;
 use crate::state::publication::lease::Covers;
 use crate::state::restore;
-use crate::state::restore::answer::After;
+use crate::state::restore::answer::{After, undo_for_event};
 use crate::state::restore::footprints::CommandId;
 use crate::state::restore::model::{Reach, Restore};
 use crate::state::rules::refusals::Refused;
@@ -195,7 +195,7 @@ impl Change<'_> {
                 }
                 None => self.edit(warehouse.id, edits, Mode::Whole)?,
             }
-            before = Some((self.tell_merge(&branch, generation)?, tag));
+            before = Some((self.tell_merge(&branch, generation, command)?, tag));
         }
 
         // Without the renewal, the next merge would bring the same changes again.
@@ -228,7 +228,7 @@ impl Change<'_> {
         // A large merge uses the record, the lock and the commands of a large restore.
         let reach = Reach::Below(levels);
         let user = self.context.caller.id;
-        let restore = Restore { warehouse, reach, at, user, repeats: 0 };
+        let restore = Restore { warehouse, reach, at, user, repeats: 0, reviewed: None };
         self.begin_large(
             number,
             Some(restore),
@@ -247,6 +247,7 @@ impl Change<'_> {
     /// batches are settled. Returns the position before the merge, and its tag.
     pub(super) fn publish_merge(
         &mut self,
+        number: u64,
         merge: &Merge,
         generation: u64,
         has_changes: bool,
@@ -260,7 +261,8 @@ impl Change<'_> {
         if has_changes {
             self.verdicts.get_mut().is_merge = true;
             let tag = self.keep_before(branch.warehouse)?;
-            before = Some((self.tell_merge(&branch, generation)?, tag));
+            let command = CommandId { lsn: self.stamp.lsn, number };
+            before = Some((self.tell_merge(&branch, generation, Some(command))?, tag));
         }
 
         // The renewal clears `merging`, but the branch must stay frozen until all is settled.
@@ -270,13 +272,20 @@ impl Change<'_> {
     }
 
     /// Records the event of the merge as a whole. Returns the catalog version before the merge.
-    fn tell_merge(&mut self, branch: &Branch, generation: u64) -> Result<String, Refusal> {
+    fn tell_merge(
+        &mut self,
+        branch: &Branch,
+        generation: u64,
+        command: Option<CommandId>,
+    ) -> Result<String, Refusal> {
         let mut warehouse = self.warehouse(branch.warehouse)?;
+        let undo = command.map(|command| undo_for_event(&warehouse.name, generation, command));
         warehouse.name = format!("{}@{}", warehouse.name, branch.name);
         let [base, before] =
             [branch.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{generation}:{lsn}"));
         let restored = Some([&*base, &*before]);
-        let event = Event { action: "merge branch", restored, ..Event::default() };
+        let undo = undo.as_deref();
+        let event = Event { action: "merge branch", restored, undo, ..Event::default() };
         self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
         Ok(before)
     }

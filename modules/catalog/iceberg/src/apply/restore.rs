@@ -178,7 +178,8 @@ impl Change<'_> {
 
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
-        self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
+        let undo = answer::undo_for_event(&warehouse.name, end.generation, command);
+        self.tell_restore(warehouse, restore, &plan, [&moment, &before], &undo);
         let after = After { store: self.store, catalog: warehouse, command: command.number };
         Ok(answer::restored((after, &restore.reach, &plan), before, tag, warnings))
     }
@@ -261,6 +262,7 @@ impl Change<'_> {
         restore: &Restore,
         plan: &Plan,
         positions: [&str; 2],
+        undo: &str,
     ) {
         let (action, on, levels, name) = match &restore.reach {
             Reach::Table { levels, name } => {
@@ -278,7 +280,8 @@ impl Change<'_> {
             }
         };
 
-        let event = Event { action, restored: Some(positions), ..Event::default() };
+        let event =
+            Event { action, restored: Some(positions), undo: Some(undo), ..Event::default() };
         self.tell(on.unwrap_or(Securable::catalog(warehouse.id)), warehouse, levels, name, &event);
     }
 }

@@ -6,10 +6,12 @@
 //!
 //! - [`statements`]: `CREATE`, `ALTER`, `DROP`, `SHOW` and `CHECK COMMIT RULE`
 //! - [`trial`]: the dry run. `admission` uses it to reject a binding that does not work
+//! - [`condition`]: the clauses that tie a statement to the rule that its user has seen
 //! - `doubts`: warnings about rules that do less than they seem to
 //! - [`relation`] and `refused`: `quorate.commit_rules` and `quorate.rule_refusals`
 
 pub mod admission;
+pub mod condition;
 pub mod doubts;
 pub mod refused;
 pub mod relation;

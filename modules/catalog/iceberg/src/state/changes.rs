@@ -61,6 +61,8 @@ pub struct Event<'a> {
     /// For a restore, two catalog versions: the one to which it goes back, and the one just before
     /// the restore.
     pub restored: Option<[&'a str; 2]>,
+    /// For a merge or restore, the statement that takes it back.
+    pub undo: Option<&'a str>,
     /// The name of a commit rule, and a text: the rule's warning or, if the event is about the rule
     /// itself, its `USING` clause.
     pub rule: Option<[&'a str; 2]>,
@@ -78,6 +80,9 @@ impl Event<'_> {
         if let Some([moment, before]) = self.restored {
             out.field("moment").string(moment);
             out.field("before").string(before);
+        }
+        if let Some(statement) = self.undo {
+            out.field("undo").string(statement);
         }
         if let Some([rule, text]) = self.rule {
             out.field("rule").string(rule);
@@ -110,11 +115,18 @@ fn write_summary(out: &mut Output, summary: &Summary, details: &Details) {
     }
     if let Some(snapshot) = summary.added.last() {
         out.field("snapshot-id").number(snapshot.id);
-        out.field("operation").string(&snapshot.operation);
-        // An overwrite of PyIceberg is one commit with a snapshot that deletes and one that
-        // appends.
+        // Operation and counts are those of the whole commit: an overwrite of PyIceberg has a
+        // snapshot that deletes and one that appends. The rows that a compaction beside them has
+        // rewritten are neither added nor deleted. One append out of a batch has no operation.
+        let operation = match summary.operation.as_str() {
+            "" | "create" => snapshot.operation.as_str(),
+            of_commit => of_commit,
+        };
+        out.field("operation").string(operation);
+        let is_counted =
+            |one: &&SnapshotSummary| one.operation != "replace" || operation == "replace";
         let sum = |number: &dyn Fn(&SnapshotSummary) -> Option<u64>| {
-            summary.added.iter().filter_map(number).reduce(u64::saturating_add)
+            summary.added.iter().filter(is_counted).filter_map(number).reduce(u64::saturating_add)
         };
         count(out, "added-rows", sum(&|one| one.added_records));
         count(out, "deleted-rows", sum(&|one| deleted(one.id).deleted_rows(one)));

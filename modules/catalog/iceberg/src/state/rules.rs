@@ -33,6 +33,7 @@ mod append_only;
 pub mod bindings;
 pub(crate) mod blinding;
 mod columns;
+pub mod condition;
 pub mod counts;
 pub mod expression;
 mod format;
@@ -266,6 +267,11 @@ pub fn keeps_columns(properties: &[&Properties]) -> bool {
 /// Returns the switches that are on among these properties, and whose rules this catalog lacks.
 pub fn unknown(properties: &Properties) -> impl Iterator<Item = (&String, &String)> {
     switches_in(properties).filter(|(name, value)| FullRule::find(name).is_none() && *value != OFF)
+}
+
+/// Returns whether a statement that sets a property to this value removes a rule.
+pub(crate) fn is_removal(name: &str, value: &str) -> bool {
+    name.starts_with(PREFIX) && value.is_empty()
 }
 
 /// Returns whether more properties may have changed than a summary names. The definition after the

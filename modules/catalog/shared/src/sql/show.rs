@@ -4,7 +4,7 @@ use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
     CreateOf, DUMP_WORDS, DataType, Property, TokenKind, for_script, quote_ident, quote_string,
-    tokens,
+    stored_tokens,
 };
 
 use super::answer::Answer;
@@ -87,7 +87,8 @@ impl Gaps {
 /// Returns a query without the content of its strings, whose escapes make no difference.
 fn around_strings(text: &str) -> String {
     let (mut rest, mut copied) = (String::new(), 0);
-    for string in tokens(text).iter().flatten().filter(|token| token.kind == TokenKind::String) {
+    let tokens = stored_tokens(text).unwrap_or_default();
+    for string in tokens.iter().filter(|token| token.kind == TokenKind::String) {
         rest.extend([&text[copied..string.start], "''"]);
         copied = string.end();
     }

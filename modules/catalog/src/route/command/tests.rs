@@ -36,6 +36,15 @@ fn a_step_that_mends_times_is_logged_in_these_bytes() {
 }
 
 #[test]
+fn the_condition_on_a_rule_is_logged_in_these_bytes() {
+    let binding = RuleCondition::Binding { name: "r".into(), version: 5 };
+    assert_golden(&Command::from(binding), b"\xab\x00\x01r\x05");
+    let expected = [("k".to_owned(), "v".to_owned())].into();
+    let switches = RuleCondition::Switches { place: 6, expected };
+    assert_golden(&Command::from(switches), b"\xab\x01\x06\x01\x01k\x01v");
+}
+
+#[test]
 fn a_change_of_privileges_is_logged_in_these_bytes() {
     let change = grants::Change {
         revoke: false,

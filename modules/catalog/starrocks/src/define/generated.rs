@@ -5,7 +5,7 @@
 //! any type is accepted for the others.
 
 use quorate_guest::Failure;
-use quorate_sql::{DataType, Token, TokenKind, data_type, quote_ident, tokens};
+use quorate_sql::{DataType, Token, TokenKind, data_type, quote_ident, stored_tokens};
 
 use self::scan::{Use, closing};
 use super::Columns;
@@ -65,7 +65,7 @@ fn refused(column: &Column, why: &str) -> Failure {
 
 fn check(columns: &Columns<'_>, column: &Column, expression: &str) -> Result<(), Failure> {
     let refuse = |why: String| Err(refused(column, &why));
-    let tokens = tokens(expression).unwrap_or_default();
+    let tokens = stored_tokens(expression).unwrap_or_default();
     for found in scan::uses(&tokens, columns) {
         match found {
             Use::Column(_, other) if other.generated.is_some() => {
@@ -125,7 +125,7 @@ fn result(columns: &Columns<'_>, text: &str, tokens: &[Token<'_>]) -> Option<&'s
 
 /// Returns the places at which an expression refers to the column `name`.
 fn places<'t>(columns: &Columns<'_>, expression: &'t str, name: &str) -> Vec<Token<'t>> {
-    let uses = scan::uses(&tokens(expression).unwrap_or_default(), columns);
+    let uses = scan::uses(&stored_tokens(expression).unwrap_or_default(), columns);
     let place = |found| match found {
         Use::Column(token, column) if column.name.eq_ignore_ascii_case(name) => Some(token),
         _ => None,

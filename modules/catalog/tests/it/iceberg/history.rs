@@ -2,7 +2,7 @@
 
 use catalog_iceberg::state::command::Action;
 use catalog_iceberg::state::history::notes::{NOTES, TABLE_REFS};
-use quorate_guest::{Then, Value as Cell};
+use quorate_guest::{Constraint, Operator, Then, Value as Cell};
 use serde_json::{Value, json};
 
 use super::client::{
@@ -109,6 +109,80 @@ fn equality_deletes_make_an_estimate_even_if_later_writers_omit_them() {
     assert_eq!(told(&client, &["equality-deletes"]), json!([3]));
     client.done("POST", ORDERS, &write(3, "append", [1, 0, 804], [0; 3]));
     assert_eq!(counts(&client), ["0 800 1", "0 803 0", "0 804 0"]);
+}
+
+#[test]
+fn a_commit_with_several_snapshots_is_named_and_counted_as_a_whole() {
+    let (emptied, appended) = (("delete", [0, 800, 0]), ("append", [5, 0, 805]));
+    for (snapshots, wanted) in [
+        ([emptied, ("append", [5, 0, 5])], json!(["overwrite", "overwrite", 5, 800])),
+        ([appended, ("delete", [0, 800, 5])], json!(["overwrite", "overwrite", 5, 800])),
+        ([appended, ("replace", [805, 805, 805])], json!(["append", "append", 5, 0])),
+        ([("delete", [0, 300, 500]), ("delete", [0, 500, 0])], json!(["delete", "delete", 0, 800])),
+    ] {
+        let mut client = filled();
+        let [(first, first_rows), (second, second_rows)] = snapshots;
+        let mut commit = write(2, first, first_rows, [0; 3]);
+        let further = write(3, second, second_rows, [0; 3])["updates"].take();
+        commit["updates"].as_array_mut().unwrap().extend_from_slice(further.as_array().unwrap());
+        client.done("POST", ORDERS, &commit);
+
+        let members = ["action", "operation", "added-rows", "deleted-rows"];
+        assert_eq!(told(&client, &members), wanted, "{snapshots:?}");
+        assert_eq!(select(&client, "quorate.changes", &[3])[0], wanted[0].as_str().unwrap());
+    }
+}
+
+/// Returns action, object and current name of the changes of the object that has this name now.
+fn changes_of(client: &Client, name: &str) -> Vec<String> {
+    let filter = Constraint { column: 6, operator: Operator::Eq, value: name.into() };
+    let mut rows = client.harness.rows("quorate.changes", &[filter]).unwrap();
+    // The host filters again.
+    rows.retain(|row| matches!(&row[6], Cell::Text(cell) if cell.eq_ignore_ascii_case(name)));
+    let cells = |row: &Vec<Cell>| [3, 4, 6].map(|at: usize| row[at].clone());
+    rows.iter().map(|row| cell_texts(&cells(row)).join(" ")).collect()
+}
+
+/// Returns a client whose table `lake.shop.orders` has become `lake.attic.old`.
+fn moved() -> Client {
+    let mut client = filled();
+    client.run_as_root(&["CREATE DATABASE lake.attic"]);
+    let rename = json!({ "source": { "namespace": ["shop"], "name": "orders" },
+        "destination": { "namespace": ["attic"], "name": "old" } });
+    client.done("POST", "/v1/lake/tables/rename", &rename);
+    client
+}
+
+#[test]
+fn older_changes_have_the_current_name_of_their_object() {
+    let mut client = moved();
+    client.create("orders");
+    let history = [
+        "rename lake.attic.old lake.attic.old",
+        "append lake.shop.orders lake.attic.old",
+        "create table lake.shop.orders lake.attic.old",
+    ];
+    assert_eq!(changes_of(&client, "LAKE.attic.Old"), history);
+    let namesake = ["create table lake.shop.orders lake.shop.orders"];
+    assert_eq!(changes_of(&client, "lake.shop.orders"), namesake);
+    assert_eq!(changes_of(&client, "lake.attic"), ["create namespace lake.attic lake.attic"]);
+
+    client.run_as_root(&["DROP TABLE lake.attic.old"]);
+    assert_eq!(select(&client, "quorate.changes", &[3, 6])[0], "drop table NULL");
+}
+
+#[test]
+fn the_changes_of_a_moved_table_follow_its_privileges() {
+    let mut client = moved();
+    client.run_for_jack(&["GRANT SELECT ON ALL TABLES IN DATABASE lake.shop TO jack"]);
+    assert!(select(&client, "quorate.changes", &[3, 6]).contains(&"append NULL".to_owned()));
+    assert_eq!(changes_of(&client, "lake.attic.old"), [""; 0]);
+
+    client.run_for_jack(&[
+        "REVOKE SELECT ON ALL TABLES IN DATABASE lake.shop FROM jack",
+        "GRANT SELECT ON TABLE lake.attic.old TO jack",
+    ]);
+    assert_eq!(changes_of(&client, "lake.attic.old").len(), 3);
 }
 
 #[test]

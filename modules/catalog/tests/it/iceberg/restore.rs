@@ -7,6 +7,7 @@ mod later;
 mod merge;
 mod names;
 mod random;
+mod reviewed;
 mod steps;
 mod tags;
 mod writers;
@@ -250,8 +251,13 @@ fn explain_lists_the_changes_and_makes_none() {
     let before = (client.harness.store.clone(), client.harness.documents.clone());
     let explained = client.sql("EXPLAIN RESTORE CATALOG lake TO 'n'");
     assert!(before == (client.harness.store.clone(), client.harness.documents.clone()));
+    let version = format!("1:{}", client.harness.lsn);
+    let mut rows = texts(&explained);
+    for row in &mut rows {
+        assert_eq!(row.pop().as_ref(), Some(&version));
+    }
     assert_eq!(
-        texts(&explained),
+        rows,
         [
             ["new", "database", "drop", "NULL", "NULL", "", "passed"],
             [
@@ -278,9 +284,10 @@ fn a_restore_needs_the_privileges_of_its_changes_and_shows_no_other_objects() {
     client.create("secret");
     client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO jack"]);
     let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
+    let version = format!("1:{}", client.harness.lsn);
     assert_eq!(
         texts(&explained),
-        [["shop.orders", "table", "change", "NULL", "NULL", "rows", "NULL"]]
+        [["shop.orders", "table", "change", "NULL", "NULL", "rows", "NULL", version.as_str()]]
     );
     assert!(!format!("{explained:?}").contains("secret"));
     assert!(client.sql_refused(CATALOG).contains("objects on which you have no privilege"));
@@ -304,4 +311,5 @@ fn a_commit_rule_refuses_the_whole_restore() {
     assert!(message.starts_with("Cannot restore table shop.orders: Commit rule"), "{message}");
     let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
     assert_eq!(warnings(&explained)[0], format!("RESTORE would fail. {message}"));
+    assert_eq!(explained.warnings[0].code, quorate_guest::errors::CONFLICT.number);
 }

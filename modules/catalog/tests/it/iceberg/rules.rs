@@ -1,5 +1,6 @@
 //! Commit rules over HTTP.
 
+mod conditions;
 mod counts;
 mod doubts;
 mod once;

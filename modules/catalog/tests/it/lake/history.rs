@@ -60,3 +60,18 @@ fn the_list_comes_in_pages_and_ends_at_a_wanted_lsn() {
     let last = client.harness.rows("quorate.changes", &[lsn]).unwrap();
     assert_eq!(last.len(), 7);
 }
+
+#[test]
+fn a_renamed_database_gives_its_name_to_the_older_changes_of_its_tables() {
+    let mut client = Client::new();
+    client.run("CREATE TABLE d.t (a INT)");
+    client.run("ALTER DATABASE d RENAME e");
+    let name = quorate_guest::Constraint {
+        column: 6,
+        operator: quorate_guest::Operator::Eq,
+        value: "default_catalog.e.t".into(),
+    };
+    let rows = texts(&client.harness.rows("quorate.changes", &[name]).unwrap());
+    let names: Vec<_> = rows.iter().map(|row| [row[4].as_str(), row[6].as_str()]).collect();
+    assert_eq!(names, [["default_catalog.d.t", "default_catalog.e.t"]]);
+}

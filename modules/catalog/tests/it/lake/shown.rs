@@ -242,7 +242,7 @@ fn executing_the_shown_statement_makes_the_same_database_or_table_of_starrocks()
         });
         let [key, value] = [(); 2].map(|()| string(&generator.text()));
         let table = format!(
-            "CREATE TABLE t ({a} DATE COMMENT {value}, {b} STRUCT<{a} INT>, {c} INT AS 1 --x; y\n + 1) \
+            "CREATE TABLE t ({a} DATE COMMENT {value}, {b} STRUCT<{a} INT>, {c} INT AS 1 -- x;y\n + 1) \
              COMMENT {value} PARTITION BY date_trunc('day', {a}) DISTRIBUTED BY HASH ({a})"
         );
         let database = format!("CREATE DATABASE lake.e PROPERTIES ({key} = {value})");

@@ -58,12 +58,14 @@ pub(super) fn answer(sessions: &Sessions, result: Result<Vec<u8>, Failure>) -> R
 
 /// Returns an answer that may be long, and charges it to the account of its user.
 pub(super) fn charged_answer(memory: &Arc<Memory>, result: Result<Vec<u8>, Failure>) -> Response {
-    let body = result.unwrap_or_else(|failure| {
-        let Failure { code, sqlstate, message } = shortened(failure);
-        json!({ "error": message, "code": code, "sqlstate": sqlstate }).to_string().into_bytes()
-    });
+    let body = result.unwrap_or_else(|failure| error_json(failure).to_string().into_bytes());
     let held = Held::existing(memory, body.len());
     ([(CONTENT_TYPE, "application/json")], keep_with(body.into(), held)).into_response()
+}
+
+fn error_json(failure: Failure) -> JsonValue {
+    let Failure { code, sqlstate, message } = shortened(failure);
+    json!({ "error": message, "code": code, "sqlstate": sqlstate })
 }
 
 /// Runs a request if its credentials are right. Handlers find the login among its extensions.
@@ -142,6 +144,9 @@ struct Asked {
     /// Statements such as `USE` and `SET`, which run first.
     #[serde(default)]
     settings: Vec<String>,
+    /// The `session.state` of the last answer, or an empty text to begin a session. With it the
+    /// answer has a `session`, also after an error. If that is null, the last one still holds.
+    session: Option<String>,
     /// The `position` of the page's last answer. The statement sees all that happened up to it.
     position: Option<String>,
     /// True if the client wants [`typed`] values. The Python package does.
@@ -149,7 +154,7 @@ struct Asked {
     typed: bool,
 }
 
-/// Runs a statement in a new session.
+/// Runs a statement in a new session, or in the one that the page carries.
 pub(super) async fn statement(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
@@ -177,13 +182,31 @@ async fn run(
     }
     let position = asked.position.as_deref().map(str::parse::<LogPosition>).transpose();
     let position = position.map_err(|error| invalid(error.to_string()))?;
-    session.set_options(Consistency::Auto, STATEMENT_TIMEOUT, position.unwrap_or_default());
+    let mut result = match execute(&mut session, &asked, position.unwrap_or_default()).await {
+        Ok(reply) => result(reply, asked.typed),
+        Err(failure) if asked.session.is_some() => error_json(failure),
+        Err(failure) => return Err(failure),
+    };
+    result["position"] = session.take_changes().last_lsn.map(|last| last.to_string()).into();
+    if asked.session.is_some() {
+        result["session"] = json!(session.carry());
+    }
+    Ok(result.to_string().into_bytes())
+}
+
+async fn execute(
+    session: &mut Session,
+    asked: &Asked,
+    seen: LogPosition,
+) -> Result<Reply, Failure> {
+    match &asked.session {
+        Some(state) => session.resume(state, seen).await?,
+        None => session.set_options(Consistency::Auto, STATEMENT_TIMEOUT, seen),
+    }
     for setting in &asked.settings {
         session.execute(setting).await?;
     }
-    let mut result = result(session.execute(&asked.statement).await?, asked.typed);
-    result["position"] = session.take_changes().last_lsn.map(|last| last.to_string()).into();
-    Ok(result.to_string().into_bytes())
+    session.execute(&asked.statement).await
 }
 
 fn result(reply: Reply, is_typed: bool) -> JsonValue {
@@ -294,6 +317,8 @@ async fn installed(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    mod sessions;
+
     use quorate_wire::Column;
 
     use super::*;

@@ -18,7 +18,6 @@ pub(super) fn of_module(module: &ActiveModule) -> Value {
         "version": version,
         "is_beside": module.is_beside,
         "doc": api.doc,
-        "has_idempotency_keys": api.has_idempotency_keys,
         "tables": relations.iter().map(|relation| table(relation, api)).collect::<Value>(),
         "calls": api.calls.iter().map(call).collect::<Value>(),
         "types": api.types.iter().map(named_type).collect::<Value>(),
@@ -33,6 +32,7 @@ fn table(Relation { name, columns }: &Relation, api: &Api) -> Value {
         json!({
             "name": column.name,
             "is_integer": matches!(column.column_type, ColumnType::Int | ColumnType::UInt),
+            "is_bytes": column.column_type == ColumnType::Bytes,
             "is_constrainable": column.constrainable,
             "key_type": stored.and_then(|table| table.key.get(at)),
         })

@@ -1,5 +1,6 @@
-//! The files of `host/console/web`. The program contains them. Only a build for tests reads the
-//! folder instead, so that an edit of the console needs no build.
+//! The files of `host/console/web`, and under `client/` those of `typescript/src`. The program
+//! contains them. Only a build for tests reads the folders instead, so that an edit of the console
+//! needs no build.
 
 use std::borrow::Cow;
 
@@ -44,25 +45,39 @@ mod source {
 
 #[cfg(feature = "fault-injection")]
 mod source {
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     use super::Cow;
 
-    const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../console/web");
+    /// The folders, each after the beginning of its files' names.
+    const FOLDERS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/console_folders.rs"));
     /// The beginnings of the names of the files that the program would not contain.
     const LEFT_OUT: &[&str] = include!(concat!(env!("OUT_DIR"), "/console_left_out.rs"));
 
+    /// Returns the name and the path of each file.
+    fn files() -> Vec<(String, PathBuf)> {
+        let mut files = Vec::new();
+        for (beginning, folder) in FOLDERS {
+            let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+            for entry in walkdir::WalkDir::new(&folder).sort_by_file_name().into_iter().flatten() {
+                let Ok(within) = entry.path().strip_prefix(&folder) else { continue };
+                let name = format!("{beginning}{}", within.display());
+                if !LEFT_OUT.iter().any(|left_out| name.starts_with(left_out)) {
+                    files.push((name, entry.into_path()));
+                }
+            }
+        }
+        files
+    }
+
     pub fn names() -> impl Iterator<Item = String> {
-        let entries = walkdir::WalkDir::new(FOLDER).sort_by_file_name().into_iter().flatten();
-        entries
-            .filter_map(|it| Some(it.path().strip_prefix(FOLDER).ok()?.to_str()?.to_owned()))
-            .filter(|name| !LEFT_OUT.iter().any(|beginning| name.starts_with(beginning)))
+        files().into_iter().map(|(name, _)| name)
     }
 
     pub fn content(name: &str) -> Option<Cow<'static, [u8]>> {
         // A name from a request could lead out of the folder.
-        let known = names().find(|known| known == name)?;
-        std::fs::read(Path::new(FOLDER).join(known)).ok().map(Cow::Owned)
+        let (_, path) = files().into_iter().find(|(known, _)| known == name)?;
+        std::fs::read(path).ok().map(Cow::Owned)
     }
 }
 
@@ -78,6 +93,13 @@ mod tests {
         for name in ["../tests/console.test.js", "core/../index.html", "/etc/hosts.txt", "core"] {
             assert!(find(name).is_none(), "{name}");
         }
+    }
+
+    #[test]
+    fn pages_get_the_scripts_of_the_client_for_typescript() {
+        let (_, served) = find("client/index.js").expect("the client has an entry");
+        assert_eq!(&*served, include_bytes!("../../../../../../typescript/src/index.js"));
+        assert!(find("client/index.d.ts").is_none() && find("client/../package.json").is_none());
     }
 
     #[test]

@@ -1,97 +1,86 @@
-//! Makes the call of a service that a page asks for.
+//! Serves the client for TypeScript, through which a page calls and watches a service.
 //!
-//! The call takes the way of `POST /modules/NAME/CALL` at `rest_port`, with the same privileges,
+//! A request takes the way of `/modules/NAME/..` at `rest_port`, with the same privileges,
 //! idempotency keys and audit. But a page reaches only its own port, and `rest_port` may be off.
 
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::{ConnectInfo, Extension, Query, State};
-use axum::http::HeaderMap;
+use axum::extract::{ConnectInfo, Extension, Path, Request, State};
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use quorate_wire::{Failure, Header, HttpRequest, percent_encode};
-use serde::Deserialize;
-use serde_json::json;
+use quorate_wire::{Failure, Header, HttpRequest};
 
-use super::calls::{charged_answer, invalid, open, receive};
-use super::modules;
+use super::calls::{open, receive};
+use super::modules::{self, ModuleChoice};
 use crate::access::Login;
-use crate::http::Services;
+use crate::http::{Services, refusal};
 use crate::query::Held;
+use crate::rest::{self, Replied};
 use crate::session::credentials::Peer;
-use crate::session::{PACKET_BYTES_MAX, Sessions};
+use crate::session::{FrontendServices, PACKET_BYTES_MAX, Verdict, WatchClient};
+use crate::types::EventPosition;
 
 /// The headers that the module gets. The password or token of the user is not among them.
-const PASSED_HEADERS: [&str; 2] = ["content-type", "idempotency-key"];
+const REQUEST_HEADERS: [&str; 4] =
+    ["content-type", "idempotency-key", "idempotency-floor", "quorate-order"];
+/// The headers that the page gets. With others, a module could act in the console's name.
+const ANSWER_HEADERS: [&str; 5] =
+    ["content-type", "cache-control", "x-accel-buffering", EventPosition::HEADER, Verdict::HEADER];
 
-#[derive(Deserialize)]
-pub(super) struct CallName {
-    module: String,
-    call: String,
-    /// The header `Quorate-Order`, which a frontend of release 0.6.0 does not allow other pages.
-    order: Option<String>,
-}
-
-/// Sends the body to a call. The answer has the service's status, and its body as a text, so the
-/// page neither rounds a number nor takes the status for that of a proxy.
 pub(super) async fn call(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
     Extension(login): Extension<Login>,
-    Query(name): Query<CallName>,
-    headers: HeaderMap,
-    body: Body,
+    Path(ModuleChoice { module }): Path<ModuleChoice>,
+    request: Request,
 ) -> Response {
+    // Any other module may read the path as it likes, or run a repeated command again. The session
+    // refuses and records a user who lacks the privilege.
     let sessions = services.sessions();
-    let user = sessions.memory_of(login.caller.id);
-    charged_answer(&user.account, run(sessions, &peer, login, &name, &headers, body).await)
+    let api = modules::find(sessions, &login.caller, &module).ok().and_then(|found| found.api);
+    if api.is_none_or(|api| api.calls.is_empty() || !api.has_idempotency_keys) {
+        let reason = format!("'{module}' is no active service. SHOW MODULES lists all modules");
+        return refusal(StatusCode::NOT_FOUND, &reason);
+    }
+
+    let memory = Arc::clone(&sessions.memory_of(login.caller.id).account);
+    let (head, body) = request.into_parts();
+    let encoded_call = head.uri.path().rsplit('/').next().unwrap_or_default();
+    let path = format!("/modules/{module}/{encoded_call}");
+    let request = HttpRequest {
+        method: head.method.as_str().to_owned(),
+        path: path.clone(),
+        headers: passed_headers(&head.headers),
+        ..HttpRequest::default()
+    };
+    let (mut reply, events) = match run(&*services, &peer, login, request, body).await {
+        Ok(replied) => replied,
+        Err(failure) => (sessions.http_failure(&path, failure).await, None),
+    };
+
+    reply
+        .headers
+        .retain(|header| ANSWER_HEADERS.iter().any(|it| header.name.eq_ignore_ascii_case(it)));
+    rest::response_of((reply, events), &memory)
 }
 
 async fn run(
-    sessions: &Arc<Sessions>,
+    services: &dyn FrontendServices,
     peer: &Peer,
     login: Login,
-    name: &CallName,
-    headers: &HeaderMap,
+    mut request: HttpRequest,
     body: Body,
-) -> Result<Vec<u8>, Failure> {
-    // Any other module may read the path as it likes. The session refuses and records a user who
-    // lacks the privilege.
-    let module = modules::find(sessions, &login.caller, &name.module)?;
-    if module.api.is_none_or(|api| api.calls.is_empty()) {
-        let message = format!("the module '{}' has no calls; send it a statement", name.module);
-        return Err(invalid(message));
-    }
-
-    let mut session = open(sessions, peer, login)?;
-    let body = receive(body, PACKET_BYTES_MAX).await?;
+) -> Result<Replied, Failure> {
+    let mut session = open(services.sessions(), peer, login)?;
+    request.body = receive(body, PACKET_BYTES_MAX).await?.into();
     let mut held = Held::none(session.memory());
-    held.resize(body.len())?;
-    let mut headers = passed_headers(headers);
-    headers.extend(name.order.clone().map(|value| Header { name: "quorate-order".into(), value }));
-    let request = HttpRequest {
-        method: "POST".to_owned(),
-        path: format!("/modules/{}/{}", name.module, percent_encode(name.call.as_bytes())),
-        query: String::new(),
-        headers,
-        body: body.into(),
-    };
-    let reply = session.execute_http(request).await;
-
-    // With the position, the page's next statement sees the call's rows at every frontend.
-    let position = session.take_changes().last_lsn.map(|last| last.to_string());
-    let body = reply.body.concat();
-    let answer = json!({
-        "status": reply.status,
-        "outcome": reply.outcome(),
-        "body": String::from_utf8_lossy(&body),
-        "position": position,
-    });
-    Ok(answer.to_string().into_bytes())
+    held.resize(request.body.len())?;
+    rest::dispatch(services, &mut session, request, WatchClient::Console).await
 }
 
 fn passed_headers(headers: &HeaderMap) -> Vec<Header> {
-    let passed = headers.iter().filter(|(name, _)| PASSED_HEADERS.contains(&name.as_str()));
+    let passed = headers.iter().filter(|(name, _)| REQUEST_HEADERS.contains(&name.as_str()));
     passed
         .map(|(name, value)| Header {
             name: name.as_str().to_owned(),

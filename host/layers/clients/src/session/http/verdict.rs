@@ -93,7 +93,8 @@ mod tests {
         let (_fake, sessions) = Fake::sessions(1);
         let failure = Failure::of(errors::OUT_OF_MEMORY, "full");
         let reply = sessions.http_failure("/modules/seats/reserve", failure).await;
-        assert_eq!((reply.status, reply.outcome()), (503, Some("retry")));
+        let verdict = reply.headers.iter().find(|header| header.name == Verdict::HEADER).unwrap();
+        assert_eq!((reply.status, verdict.value.as_str()), (503, "retry"));
     }
 
     /// The clients judge the answers of release 0.6.0 by the same cases.

@@ -18,6 +18,8 @@ use crate::session::{Call, json_text};
 pub(super) const QUERY_BYTES_MAX: usize = 1 << 20;
 /// Maximum bytes of the name that a client gives to a query.
 const NAME_BYTES_MAX: usize = 64;
+/// The query by which the console watches a `SELECT`. No call of a service can have this name.
+const SELECT_CALL: &str = "select.sql";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -34,7 +36,13 @@ struct RequestBody {
 struct QueryBody {
     call: Option<String>,
     arguments: Option<Arguments>,
-    select: Option<String>,
+}
+
+/// The arguments of [`SELECT_CALL`].
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct SelectArguments {
+    sql: String,
 }
 
 /// An object of arguments, sorted by name so that equal queries get equal bytes. The values keep
@@ -95,16 +103,20 @@ impl WatchRequest {
 
 impl QueryBody {
     fn checked(self, scope: Option<&Scope>) -> Result<LiveQuery, Failure> {
-        let (identity, kind) = match (self, scope) {
-            (Self { call: Some(name), arguments, select: None }, _) => {
-                let arguments = arguments.map_or_else(|| "{}".to_owned(), |sorted| sorted.0);
+        let Some(name) = self.call else {
+            return Err(malformed("each query needs `call`, and may have `arguments`"));
+        };
+        let arguments = self.arguments.map_or_else(|| "{}".to_owned(), |sorted| sorted.0);
+        let (identity, kind) = match scope {
+            Some(scope) if name == SELECT_CALL => {
+                let SelectArguments { sql } = serde_json::from_str(&arguments)
+                    .map_err(|error| malformed(&error.to_string()))?;
+                (format!("select {sql}"), QueryKind::Select { scope: Box::new(scope.clone()), sql })
+            }
+            _ => {
                 let identity = format!("{arguments}{name}");
                 (identity, QueryKind::Call(Call::of_live_query(name, arguments.into())))
             }
-            (Self { call: None, arguments: None, select: Some(sql) }, Some(scope)) => {
-                (format!("select {sql}"), QueryKind::Select { scope: Box::new(scope.clone()), sql })
-            }
-            _ => return Err(malformed("each query needs `call`, and may have `arguments`")),
         };
         Ok(LiveQuery { digest: blake3::hash(identity.as_bytes()), kind })
     }
@@ -147,6 +159,13 @@ mod tests {
 
         let of_id = |id: u64| digest(&format!(r#"{{"call":"get","arguments":{{"id":{id}}}}}"#));
         assert_ne!(of_id(u64::MAX).unwrap(), of_id(u64::MAX - 1).unwrap());
+    }
+
+    #[test]
+    fn the_query_for_a_select_is_a_plain_call_for_an_application() {
+        let body = br#"{"add": {"1": {"call": "select.sql", "arguments": {"sql": "SELECT 1"}}}}"#;
+        let request = WatchRequest::parse(body, None).unwrap();
+        assert!(matches!(request.add["1"].kind, QueryKind::Call(_)));
     }
 
     #[test]

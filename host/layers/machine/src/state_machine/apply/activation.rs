@@ -20,10 +20,10 @@
 
 use std::sync::Arc;
 
-use quorate_wire::Codec;
 use quorate_wire::migration::SchemaWay;
+use quorate_wire::{Codec, errors};
 
-use super::host::{Halt, Host, outcome, refuse};
+use super::host::{Halt, Host, outcome, refuse, refuse_with};
 use super::jobs;
 use super::migration::first_cursor;
 use super::succession::Succession;
@@ -145,6 +145,22 @@ impl Host<'_> {
             outcome: outcome(Ok(1))?,
         })?;
         Ok(1)
+    }
+
+    /// Deactivates a module if the expected version of it is active.
+    pub fn deactivate_version(
+        &mut self,
+        name: String,
+        expected: ModuleDigest,
+    ) -> Result<u64, Halt> {
+        let found = self.registry.active_modules().find(|active| active.name() == name);
+        if found.map(|active| active.digest) != Some(expected) {
+            let message = format!(
+                "the version after FROM is not the active one of '{name}'; see SHOW MODULES"
+            );
+            return Err(refuse_with(errors::CONFLICT, message));
+        }
+        self.deactivate(name)
     }
 
     fn keep_paused(&mut self, schema: Option<u32>) {

@@ -97,6 +97,9 @@ impl Host<'_> {
             ModuleCommand::Purge { name } => self.purge(name),
             ModuleCommand::PurgeStep { since } => self.purge_step(since),
             ModuleCommand::Deactivate { name } => self.deactivate(name),
+            ModuleCommand::DeactivateVersion { name, expected } => {
+                self.deactivate_version(name, expected)
+            }
         })
     }
 

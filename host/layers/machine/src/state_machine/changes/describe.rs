@@ -198,7 +198,9 @@ fn about_module(
             ("retire_module", json!({ "digest": digest.to_string() }))
         }
         ModuleCommand::Purge { name } => ("purge_module", json!({ "name": name })),
-        ModuleCommand::Deactivate { name } => ("deactivate_module", json!({ "name": name })),
+        ModuleCommand::Deactivate { name } | ModuleCommand::DeactivateVersion { name, .. } => {
+            ("deactivate_module", json!({ "name": name }))
+        }
         ModuleCommand::PurgeStep { since } => ("purge_step", json!({ "begun_at_lsn": since.0 })),
     }
 }

@@ -297,6 +297,30 @@ fn a_deactivated_module_keeps_its_rows_until_they_are_purged() {
     assert!(!rows.iter().any(|(key, _)| prefixes.iter().any(|prefix| key.starts_with(prefix))));
 }
 
+#[test]
+fn another_active_version_is_a_conflict_from_the_tenth_level_on() {
+    let (mut cluster, b, next) = (both(), first_b(), Guest::written("b", "2.0.0", 1, &[]));
+    let deactivate = |guest: &Guest| {
+        let (name, expected) = ("b".to_owned(), guest.digest());
+        HostCommand::ModuleCommand(ModuleCommand::DeactivateVersion { name, expected })
+    };
+    let is_conflict = |outcome: Outcome| match outcome {
+        Outcome::Refused(why) => quorate_wire::errors::CONFLICT.is(&why),
+        other => panic!("not refused: {other:?}"),
+    };
+    cluster.ready(&next);
+    assert!(deactivate(&b).check_level(Level::NINTH).is_err());
+    assert!(!is_conflict(cluster.host(beside(&next, None))));
+
+    let raised = cluster.host(HostCommand::ChangeEpoch { from: Level::FOURTH, to: Level::TENTH });
+    assert_eq!(affected(&raised), 1);
+    assert!(is_conflict(cluster.host(beside(&next, None))));
+    assert!(is_conflict(cluster.host(deactivate(&next))));
+    assert_eq!(cluster.place_of_b().digest(), Some(b.digest()));
+    assert_eq!(affected(&cluster.host(deactivate(&b))), 1);
+    assert_eq!(cluster.place_of_b().digest(), None);
+}
+
 /// Returns for each change of the newest entry whether it is marked as one of a module beside.
 fn marks(cluster: &Cluster) -> Vec<bool> {
     let mut cursor = ChangeCursor::at(cluster.log.lsn());

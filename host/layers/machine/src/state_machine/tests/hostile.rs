@@ -144,11 +144,14 @@ fn a_read_only_call_that_misbehaves_gets_an_error_and_changes_nothing() {
     let mut machines = Machines::started(&first);
     machines.script("PUT a 1");
     let before: Vec<_> = machines.nodes.iter().map(|(_, node)| node.dump()).collect();
-    for script in ["TRAP", "RECURSE", "ALLOCATE", "OVERSIZE", "PUT a 2", "DELETE a", "EMIT t 1"] {
+    for script in ["TRAP", "RECURSE", "OVERSIZE", "PUT a 2", "DELETE a", "EMIT t 1"] {
         for ended in machines.evaluate(&format!("EVALUATE {script}")) {
             let Err(ReadError::Trap(why)) = ended else { panic!("{script}: {ended:?}") };
             assert!(!why.contains("0x"), "an address in {why}");
         }
+    }
+    for ended in machines.evaluate("EVALUATE ALLOCATE") {
+        assert!(matches!(&ended, Err(ReadError::Failure(it)) if it.code == 1041), "{ended:?}");
     }
     for ended in machines.evaluate("EVALUATE GET a") {
         assert!(matches!(ended, Ok(Evaluation::Reply(_))), "{ended:?}");

@@ -20,11 +20,17 @@ fn delete_after_command(mut cx: Cx<'_>, (location,): (WasmStr,)) -> wasmtime::Re
         return Err(ImportError::Breach("only `evaluate` can name documents to delete").into());
     };
     if named.deletions.len() >= DELETIONS_MAX {
-        return Err(ImportError::Limit("the number of documents to delete").into());
+        return Err(
+            ImportError::CountLimit("the number of documents to delete", DELETIONS_MAX).into()
+        );
     }
     let location = location.to_str(&cx)?;
     if location.len() > LOCATION_BYTES_MAX {
-        return Err(ImportError::Limit("the location of a document to delete").into());
+        return Err(ImportError::ByteLimit(
+            "the location of a document to delete",
+            LOCATION_BYTES_MAX,
+        )
+        .into());
     }
     let location = location.into_owned();
     cx.data_mut().named.get_or_insert_default().deletions.push(location);

@@ -43,7 +43,7 @@ fn read_as(mut cx: Cx<'_>, (location, how): (WasmStr, Reading)) -> wasmtime::Res
     let Reading { is_held, optional_bytes_max } = how;
     readings.insert(location, ReadAs { is_held, optional_bytes_max });
     if readings.len() > READINGS_MAX {
-        return Err(ImportError::Limit("the number of documents to read").into());
+        return Err(ImportError::CountLimit("the number of documents to read", READINGS_MAX).into());
     }
     Ok(())
 }
@@ -74,8 +74,11 @@ fn splice(mut cx: Cx<'_>, (location, list): (WasmStr, WasmList<Part>)) -> wasmti
     let location = text(&cx, &location)?;
     let splices = &mut named_mut(cx.data_mut())?.splices;
     splices.parts += list.len();
-    if splices.parts > PARTS_MAX || splices.documents.len() >= LOCATIONS_MAX {
-        return Err(ImportError::Limit("the number of spliced parts or documents").into());
+    if splices.parts > PARTS_MAX {
+        return Err(ImportError::CountLimit("the number of spliced parts", PARTS_MAX).into());
+    }
+    if splices.documents.len() >= LOCATIONS_MAX {
+        return Err(ImportError::CountLimit("the spliced documents", LOCATIONS_MAX).into());
     }
     let mut parts = Vec::with_capacity(list.len());
     while let Some(part) = list.get(&mut cx, parts.len()) {
@@ -101,7 +104,7 @@ fn count(call: &mut Call, bytes: usize) -> Result<(), ImportError> {
     let splices = &mut named_mut(call)?.splices;
     splices.bytes += bytes;
     if splices.bytes > SPLICED_BYTES_MAX {
-        return Err(ImportError::Limit("the bytes of spliced documents"));
+        return Err(ImportError::CountLimit("the bytes of spliced documents", SPLICED_BYTES_MAX));
     }
     Ok(())
 }
@@ -122,7 +125,7 @@ pub(super) fn text(cx: &Cx<'_>, location: &WasmStr) -> wasmtime::Result<String> 
     named(cx.data())?;
     let location = location.to_str(cx)?;
     if location.len() > LOCATION_BYTES_MAX {
-        return Err(ImportError::Limit("the location of a document").into());
+        return Err(ImportError::ByteLimit("the location of a document", LOCATION_BYTES_MAX).into());
     }
     Ok(location.into_owned())
 }

@@ -19,7 +19,7 @@ pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Resu
 fn continue_with(mut cx: Cx<'_>, (statement,): (WasmStr,)) -> wasmtime::Result<()> {
     let statement = statement.to_str(&cx)?;
     if statement.len() > FOLLOW_UP_BYTES_MAX {
-        return Err(ImportError::Limit("the length of a follow-up").into());
+        return Err(ImportError::ByteLimit("the length of a follow-up", FOLLOW_UP_BYTES_MAX).into());
     }
     let statement = statement.into_owned();
     let Some(named) = &mut cx.data_mut().named else {

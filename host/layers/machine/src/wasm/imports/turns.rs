@@ -20,7 +20,7 @@ pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Resu
 fn take(mut cx: Cx<'_>, (key,): (WasmList<u8>,)) -> wasmtime::Result<(bool,)> {
     named(cx.data_mut())?;
     if key.len() > KEY_BYTES_MAX {
-        return Err(ImportError::Limit("the key of a turn").into());
+        return Err(ImportError::ByteLimit("the key of a turn", KEY_BYTES_MAX).into());
     }
     let key = Bytes::copy_from_slice(key.as_le_slice(&cx));
     let named = named(cx.data_mut())?;

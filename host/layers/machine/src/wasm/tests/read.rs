@@ -5,16 +5,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_wire::{
-    Body, BodyPart, ColumnType, Failure, HttpAnswer, RelationColumn, RelationName, Value,
+    Body, BodyPart, ColumnType, Failure, HttpAnswer, Limits, RelationColumn, RelationName, Value,
 };
 
 use crate::wasm::idle::ALL_IDLE_MAX;
 use crate::wasm::program::thread_time;
 use crate::wasm::testing::{
-    BrokenView, MapView, description, guest, guest_with, module, read_call, runtime,
+    BrokenView, MapView, PREFIX, context, description, guest, guest_with, module, read_call,
+    runtime,
 };
 use crate::wasm::{
-    ClientSession, Evaluation, Module, ReadCall, ReadError, Request, Runtime, RuntimeOptions,
+    ClientSession, EntryRun, Evaluation, Module, Overlay, ReadCall, ReadError, Request, Runtime,
+    RuntimeOptions,
 };
 
 fn session() -> ClientSession {
@@ -43,10 +45,16 @@ fn a_write_or_an_event_in_a_read_only_call_traps() {
 #[test]
 fn a_trap_a_refusal_and_a_limit_are_told_apart() {
     assert!(matches!(evaluate("t"), Err(ReadError::Trap(_))));
-    assert!(matches!(evaluate("m"), Err(ReadError::Trap(_))));
     assert!(matches!(evaluate("r"), Err(ReadError::Trap(_))));
-    assert!(matches!(evaluate("k"), Err(ReadError::Trap(_))));
     assert!(matches!(evaluate("j"), Err(ReadError::Trap(_))));
+    for (request, code, number) in [
+        ("k", 1153, "a key: at most 4096 bytes"),
+        ("saz\0", 1153, "the rows of a page: at most 1024"),
+        ("m", 1041, "1073741824 bytes"),
+    ] {
+        let failure = evaluate(request).unwrap_err().failure();
+        assert!(failure.code == code && failure.message.contains(number), "{failure}");
+    }
     let refused = Failure::new(1050, "42S01", "refused");
     assert_eq!(evaluate("f"), Err(ReadError::Failure(refused.clone())));
     assert_eq!(evaluate("f").unwrap_err().failure(), refused);
@@ -209,4 +217,15 @@ fn memory_is_charged_before_a_call_gets_it() {
     // The memory grows by a mebibyte at a time.
     let ended = evaluate_on(&module, read_call(Arc::new(MapView::default())), "m");
     assert_eq!(ended, Err(ReadError::Failure(refusal(9 << 20))));
+
+    // A trial is charged for its memory and its writes. An outcome must not depend on a meter.
+    let limits = Limits { fuel: 1_000_000_000, memory_bytes: 32 << 20 };
+    for command in [b"m".as_slice(), b"wa"] {
+        let has_outcome = |mut run: EntryRun| {
+            let mut overlay = Overlay::new(Arc::new(MapView::default()));
+            run.apply(&mut overlay, context(), command).is_ok()
+        };
+        let run = || EntryRun::new(&module, limits, PREFIX.into());
+        assert_eq!((has_outcome(run()), has_outcome(run().on_trial())), (true, false));
+    }
 }

@@ -26,8 +26,10 @@ use crate::state::merge::{MERGES, noun};
 use crate::state::moments::Past;
 use crate::state::publication::lease::{Covers, LEASE_US, LEASES, PublicationLease, Sequel};
 use crate::state::publication::{Lock, PUBLICATIONS, Publication};
+use crate::state::restore::answer::undo_for_event;
 use crate::state::restore::covers::UndoLimit;
 use crate::state::restore::ending::Ending;
+use crate::state::restore::footprints::CommandId;
 use crate::state::restore::large::{Large, LargeStep, Stage, own};
 use crate::state::restore::model::{RESTORES, Restore};
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
@@ -231,7 +233,7 @@ impl Change<'_> {
 
         // Without any batch nothing changes, so there is no undo tag and no event.
         if let Some(merge) = MERGES.get(self.store, &number) {
-            large.before = self.publish_merge(&merge, generation, publication.tried > 0)?;
+            large.before = self.publish_merge(number, &merge, generation, publication.tried > 0)?;
         } else if publication.tried > 0 {
             let (warehouse, levels) = (self.warehouse(lock.warehouse)?, &lock.levels);
             let tag = self.keep_before(warehouse.id)?;
@@ -239,7 +241,10 @@ impl Change<'_> {
             let [moment, before] =
                 [large.restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{generation}:{lsn}"));
             let action = if levels.is_empty() { "restore catalog" } else { "restore database" };
-            let event = Event { action, restored: Some([&moment, &before]), ..Event::default() };
+            let command = CommandId { lsn: self.stamp.lsn, number };
+            let undo = undo_for_event(&warehouse.name, generation, command);
+            let restored = Some([moment.as_str(), before.as_str()]);
+            let event = Event { action, restored, undo: Some(&undo), ..Event::default() };
             self.tell(large.on, &warehouse, levels, None, &event);
             large.before = Some((before, tag));
         }

@@ -1,7 +1,8 @@
-//! The system tables of maintenance: `quorate.maintenance` with a row for each task, and
-//! `quorate.maintenance_counts` with a row for each catalog and kind of task. This file also has
-//! the columns of `quorate.table_health`, whose rows `health.rs` makes. The host reads all three
-//! page by page, through `filtered.rs`.
+//! The system tables of maintenance: `quorate.maintenance` with a row for each task,
+//! `quorate.maintenance_counts` with a row for each catalog and kind of task, and
+//! `quorate.maintenance_status` with one row. This file also has the columns of
+//! `quorate.table_health`, whose rows `health.rs` makes. The host reads all of them page by page,
+//! through `filtered.rs`.
 //!
 //! A scan has no clock: its present is the time of the last log entry. So a task that has become
 //! due since that entry is still shown as `SCHEDULED`. Workers find such a task by comparing the
@@ -56,7 +57,7 @@ type MaintenancePageReader = fn(&Access<'_>, Option<&[u8]>) -> RelationPage;
 /// The names of columns that follow each other, separated by spaces, and their type.
 type ColumnGroups = &'static [(&'static str, ColumnType)];
 
-const RELATIONS: [(&str, ColumnGroups, MaintenancePageReader); 3] = [
+const RELATIONS: [(&str, ColumnGroups, MaintenancePageReader); 4] = [
     (
         "maintenance",
         &[
@@ -74,6 +75,7 @@ const RELATIONS: [(&str, ColumnGroups, MaintenancePageReader); 3] = [
         &[("Catalog Kind", Text), ("Due Running Failing Done Failed Files Bytes NextMs", Int)],
         counts,
     ),
+    ("maintenance_status", &[("Paused", Int)], status),
     (
         HEALTH,
         &[
@@ -179,6 +181,12 @@ pub(super) fn task(access: &Access<'_>, is_paused: bool, number: u64, task: Task
         int(task.snapshots),
         text(task.message),
     ])
+}
+
+/// Returns the only row of `quorate.maintenance_status`. A pause concerns every user's tables.
+fn status(access: &Access<'_>, _cursor: Option<&[u8]>) -> RelationPage {
+    let is_paused = control(access.store).is_paused;
+    RelationPage { rows: vec![vec![int(u64::from(is_paused))]], next: None }
 }
 
 fn counts(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {

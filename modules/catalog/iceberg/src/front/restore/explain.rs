@@ -13,8 +13,10 @@
 
 use std::collections::BTreeMap;
 
+use quorate_guest::requests::generation;
 use quorate_guest::{
     Codec, Evaluation, Failure, Listing, ReadStore, RelationName, RelationPage, Reply, Value,
+    errors,
 };
 use quorate_sql::ObjectPrivilege;
 
@@ -46,6 +48,11 @@ use crate::state::rules::refusals::Refused;
 
 /// The maximum number of columns that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
+/// The columns of a plan. `Version` is the present catalog version, for `IF VERSION`.
+const COLUMNS: [&str; 8] =
+    ["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules", "Version"];
+/// The position of the column `Rules`.
+const RULES_AT: usize = 6;
 /// The number of rows in a page of a listing.
 const PAGE_ROWS: usize = 256;
 /// The beginning of a listing's name. The rest of the name is JSON with all that [`scan`] needs to
@@ -75,9 +82,7 @@ pub(super) fn evaluate(
         return Err(lock.refusal());
     }
 
-    let columns =
-        Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules"]);
-    let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
+    let columns = Columns::new(COLUMNS).integers(&["RowsNow", "RowsThen"]).0;
     let mut plan = match Plan::of(scope.store, &restore, limit) {
         Err(why) if why.reason == Reason::TooLarge => {
             let (until, command) = match limit {
@@ -100,6 +105,7 @@ pub(super) fn evaluate(
     let end = End { plan: plan.digest(), generation: 0, lsn: scope.context.lsn };
     let mut refusal = plan.check(&scope.access()).err();
     let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
+    plan.check_reviewed(scope.store, &restore)?;
 
     let pending: Vec<_> = plan.items.iter().filter(|item| item.rewinds).collect();
     let made = match batch::prepare(scope, warehouse, (&plan, restore.at.lsn), &pending) {
@@ -138,14 +144,20 @@ pub(super) fn evaluate(
         if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
             warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());
         } else if refusal.is_none() {
-            for rules in rows.iter_mut().filter_map(|row| row.last_mut()) {
-                *rules = "passed".into();
+            for row in &mut rows {
+                row[RULES_AT] = "passed".into();
             }
         }
     }
 
+    // The code of the first warning tells a program that the restore would fail.
+    let would_fail = refusal.is_some();
     warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
-    Ok(Evaluation::Reply(with_warnings(Reply::rows(columns, rows), warnings)))
+    let mut reply = with_warnings(Reply::rows(columns, rows), warnings);
+    if would_fail {
+        reply.warnings[0].code = errors::CONFLICT.number;
+    }
+    Ok(Evaluation::Reply(reply))
 }
 
 /// Returns one page of a listing. `wanted` is the part of its name after [`LIST`].
@@ -171,7 +183,8 @@ pub fn scan(
         wanted.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN RESTORE"))?;
 
     let (reach, at) = (Reach::Below(levels), Stamp { lsn, time_us: 0 });
-    let restore = Restore { warehouse, reach, at, user: context.caller.id, repeats: 0 };
+    let user = context.caller.id;
+    let restore = Restore { warehouse, reach, at, user, repeats: 0, reviewed: None };
     let limit = until.map(|until| UndoLimit::of(until, command));
     let (mut plan, mut next) =
         Plan::part(store, &restore, Covers::of(&restore, limit), cursor, PAGE_ROWS);
@@ -198,7 +211,9 @@ fn rows(
     let objects =
         plan.items.iter().filter_map(|item| row(scope, &past, item, made.get(&item.id())));
     // Only the dry run of a whole restore fills the column `Rules`.
-    databases.chain(objects).map(|row| [row, vec![Value::Null]].concat()).collect()
+    let version = format!("{}:{}", generation(scope.store), scope.context.lsn);
+    let end = [Value::Null, Value::from(version)];
+    databases.chain(objects).map(|row| [&row[..], &end[..]].concat()).collect()
 }
 
 fn database_row(Database { levels, now, wanted, .. }: &Database) -> Vec<Value> {

@@ -45,6 +45,17 @@ use crate::state::restore::{answer, unknown};
 /// description of itself to the host.
 pub const CANCEL: &str = "CANCEL RESTORE number";
 
+/// The clause with the catalog version that `EXPLAIN RESTORE` has shown.
+const IF_VERSION: &str = "IF VERSION";
+
+/// The clauses at the end of a `RESTORE`, which the main grammar lacks.
+#[derive(Clone, Copy, Default)]
+pub struct RestoreClauses {
+    limit: Option<UndoLimit>,
+    /// The LSN in `IF VERSION`.
+    reviewed: Option<u64>,
+}
+
 /// The evaluation of a step.
 pub enum RestoreEvaluation {
     /// An answer, a read, or a command of a small restore.
@@ -71,12 +82,20 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
         return Ok(Some(RestoreEvaluation::Large(Evaluation::Write(writing).into())));
     }
 
-    let head = without_limit(text);
+    let head = without_clauses(text);
     let parsed = catalog_statement_in(scope.current().catalog_name(), head);
     let Ok(CatalogStatement::Restore(statement)) = parsed else { return Ok(None) };
-    let clause = &text[head.len()..];
-    let limit = if clause.is_empty() { None } else { Some(read_limit(scope, &statement, clause)?) };
-    evaluate_parsed(scope, statement, limit).map(Some)
+    let mut tokens = Tokens::new(&text[head.len()..]);
+    let mut clauses = RestoreClauses::default();
+    if tokens.accept(ONLY_UNTIL) {
+        clauses.limit = Some(read_limit(scope, &statement, &mut tokens)?);
+    }
+    if matches!(statement, RestoreStatement::Begin { .. }) && tokens.accept(IF_VERSION) {
+        let wrong = || invalid(format!("{IF_VERSION} takes the column Version of EXPLAIN RESTORE"));
+        clauses.reviewed = Some(lsn_in(scope, tokens.string()?.trim()).ok_or_else(wrong)?);
+    }
+    tokens.end()?;
+    evaluate_parsed(scope, statement, clauses).map(Some)
 }
 
 /// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
@@ -86,7 +105,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
 pub fn evaluate_parsed(
     scope: &sql::Scope<'_>,
     statement: RestoreStatement,
-    limit: Option<UndoLimit>,
+    RestoreClauses { limit, reviewed }: RestoreClauses,
 ) -> Result<RestoreEvaluation, Failure> {
     let prepare = &Scope::of(scope);
     Ok(match statement {
@@ -98,7 +117,7 @@ pub fn evaluate_parsed(
             choose(prepare, &warehouse(prepare, number, &restore)?, number, restore, false, None)?
         }
         RestoreStatement::Begin { target, moment, explain } => {
-            let (warehouse, restore) = steps::begin(scope, &target, &moment)?;
+            let (warehouse, restore) = steps::begin(scope, &target, &moment, reviewed)?;
             if let Some(UndoLimit::Command(command)) = limit {
                 check_command(prepare, &restore, command)?;
             }
@@ -115,31 +134,37 @@ pub fn evaluate_parsed(
     })
 }
 
-/// Returns a `RESTORE` without the clause [`ONLY_UNTIL`], which the main grammar lacks.
-fn without_limit(text: &str) -> &str {
+/// Returns a `RESTORE` without its [`RestoreClauses`].
+fn without_clauses(text: &str) -> &str {
     let all = quorate_sql::tokens(text).unwrap_or_default();
-    let clause = all.iter().find(|token| Tokens::new(&text[token.start..]).accept(ONLY_UNTIL));
+    let clause = all.iter().find(|token| {
+        let mut rest = Tokens::new(&text[token.start..]);
+        rest.accept(ONLY_UNTIL) || rest.accept(IF_VERSION)
+    });
     clause.map_or(text, |token| &text[..token.start])
 }
 
-/// Reads the clause [`ONLY_UNTIL`], and the clause [`OF_COMMAND`] if it follows.
+/// Returns the LSN of a catalog version such as `1:4711`, if the cluster has had that version.
+fn lsn_in(scope: &sql::Scope<'_>, text: &str) -> Option<u64> {
+    let (generation, lsn) = position(text)?;
+    lsn_of(scope.store, generation, lsn)
+}
+
+/// Reads the rest of [`ONLY_UNTIL`], and the clause [`OF_COMMAND`] if it follows.
 fn read_limit(
     scope: &sql::Scope<'_>,
     statement: &RestoreStatement,
-    clause: &str,
+    tokens: &mut Tokens<'_>,
 ) -> Result<UndoLimit, Failure> {
-    let mut tokens = Tokens::new(clause);
-    let text = tokens.expect(ONLY_UNTIL).and_then(|()| tokens.string())?;
+    let text = tokens.string()?;
     let mut command = None;
     if tokens.accept(OF_COMMAND) {
         command = Some(tokens.string()?.parse().map_err(|_| unknown_command())?);
     }
-    tokens.end()?;
 
     let takes_limit = matches!(statement, RestoreStatement::Begin { target, .. }
         if command.is_some() || !matches!(target, RestoreTarget::Table(_)));
-    let lsn = position(&text).and_then(|(generation, lsn)| lsn_of(scope.store, generation, lsn));
-    match lsn {
+    match lsn_in(scope, &text) {
         Some(lsn) if takes_limit => Ok(UndoLimit::of(lsn, command)),
         _ => Err(invalid(format!(
             "{ONLY_UNTIL} follows the restore of a database or catalog, and takes an earlier \
@@ -183,10 +208,11 @@ fn choose(
         // A client that has lost its connection does not know the number of its restore, and sends
         // `RESTORE` again. If the running publication is the same restore of the same user, that
         // statement resumes it.
-        let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
+        let Restore { user, reach, at, reviewed, .. } =
+            Large::of(&lock.publication(scope.store)).restore;
         let running_limit = PublicationLease::of(scope.store, lock.number).covers.limit();
         if is_first
-            && running_limit == limit
+            && (running_limit, reviewed) == (limit, restore.reviewed)
             && !MERGES.contains(scope.store, &lock.number)
             && (user, &reach, at.lsn) == (restore.user, &restore.reach, restore.at.lsn)
         {

@@ -28,9 +28,10 @@ use crate::shared::refusal;
 use crate::shared::sql::Scope;
 use crate::state::command::{Action, Client, Command};
 use crate::state::model::Warehouse;
-use crate::state::moments::{self, Past};
+use crate::state::moments::{self, Moment, Past, TAGS};
 use crate::state::restore::covers::UndoLimit;
 use crate::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
+use crate::state::restore::plan::reviewed::outdated;
 use crate::state::restore::plan::{Item, Plan};
 use crate::state::restore::{self, CHANGED_MAX, answer, too_large};
 use crate::state::sql_names::meanings;
@@ -39,11 +40,12 @@ use crate::state::sql_names::meanings;
 /// meanwhile. After that, the restore fails.
 const REPEATS_MAX: u64 = 10;
 
-/// Resolves the names and the moment of a statement.
+/// Resolves the names and the moment of a statement. `reviewed` is the LSN in `IF VERSION`.
 pub(super) fn begin(
     scope: &Scope<'_>,
     target: &RestoreTarget,
     moment: &str,
+    reviewed: Option<u64>,
 ) -> Result<(Warehouse, Restore), Failure> {
     let (catalog, database) = match target {
         RestoreTarget::Table(name) => {
@@ -61,7 +63,14 @@ pub(super) fn begin(
 
     let warehouse = Lake::open(scope, catalog)?.warehouse;
     scope.access().check_seen(Securable::catalog(warehouse.id), catalog)?;
-    let at = moments::resolve(scope.context, scope.store, &warehouse, moment)?.at;
+    let Moment { at, tag } = moments::resolve(scope.context, scope.store, &warehouse, moment)?;
+    if let Some((reviewed, name)) = reviewed.zip(tag)
+        && let Some(tag) = TAGS.get(scope.store, &(warehouse.id, name.clone()))
+        && tag.created.lsn > reviewed
+    {
+        return Err(outdated(&format!("tag {name}")).into());
+    }
+
     let mut levels = Vec::new();
     if let Some(database) = database {
         scope.check_writable(&database)?;
@@ -91,7 +100,7 @@ pub(super) fn begin(
         _ => Reach::Below(levels),
     };
     let user = scope.context.caller.id;
-    let restore = Restore { warehouse: warehouse.id, reach, at, user, repeats: 0 };
+    let restore = Restore { warehouse: warehouse.id, reach, at, user, repeats: 0, reviewed };
     Ok((warehouse, restore))
 }
 
@@ -124,6 +133,7 @@ pub(super) fn step(
 ) -> Result<Evaluation<Command>, Refusal> {
     let mut plan = Plan::of(scope.store, restore, limit)?;
     plan.check(&scope.access())?;
+    plan.check_reviewed(scope.store, restore)?;
 
     // The plan is made anew in each step, because writers go on meanwhile. An object is pending
     // until it has a draft for its present version.

@@ -25,7 +25,7 @@ const PAGE_ROWS: u32 = 16;
 pub(super) fn columns() -> Columns {
     let names = "Name, Rule, Catalog, Type, Object, Properties, Action, State, User, ChangeTime";
     let counts = ["Refusals", "Warnings", "Failures"];
-    let columns = Columns::new(names.split(", ").chain(counts).chain(["ObjectionTime"]));
+    let columns = Columns::new(names.split(", ").chain(counts).chain(["ObjectionTime", "Version"]));
     columns.integers(&counts).timestamps(&["ChangeTime", "ObjectionTime"])
 }
 
@@ -93,5 +93,6 @@ fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Bindin
         Value::Int(counts.warnings.cast_signed()),
         Value::Int(counts.failures.cast_signed()),
         counts.last_us.map_or(Value::Null, |time_us| timestamp_text(time_us).into()),
+        changed.lsn.to_string().into(),
     ])
 }

@@ -26,6 +26,7 @@ use crate::format::metadata::{Schema, Table};
 use crate::shared::refusal;
 use crate::state::maintenance::settings::SWITCH;
 use crate::state::model::Properties;
+use crate::state::rules::is_removal;
 
 mod duties;
 mod warnings;
@@ -233,7 +234,12 @@ impl Changes<'_> {
             // A stored property with this name would contradict the table.
             self.properties.remove(FORMAT_VERSION);
         }
-        self.properties.extend(set);
+        for (name, value) in set {
+            match is_removal(&name, &value) {
+                true => self.properties.remove(&name),
+                false => self.properties.insert(name, value),
+            };
+        }
         Ok(())
     }
 

@@ -29,6 +29,7 @@ use crate::state::branches;
 use crate::state::command::{Action, Client, Command, Named};
 use crate::state::keys;
 use crate::state::model::{Kind, Properties};
+use crate::state::rules::is_removal;
 
 impl Lake<'_> {
     /// Evaluates a statement that changes the catalog, or a database, table or view in it. Fails if
@@ -112,7 +113,9 @@ impl Lake<'_> {
         let namespace = self.namespace(Some(&alter.name.name))?.id;
         match alter.action {
             DatabaseAction::SetProperties(set) => {
-                let (set, remove) = (properties(set), Vec::new());
+                let (remove, set): (Properties, Properties) =
+                    properties(set).into_iter().partition(|(name, value)| is_removal(name, value));
+                let remove = remove.into_keys().collect();
                 log(self.scope, Action::SetProperties { namespace, set, remove })
             }
             DatabaseAction::SetDataQuota(_) | DatabaseAction::SetReplicaQuota(_) => {

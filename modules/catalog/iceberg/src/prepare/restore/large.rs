@@ -89,6 +89,7 @@ pub fn next(
     let covers = PublicationLease::of(scope.store, number).covers;
     let (mut plan, mut to) = Plan::part(scope.store, restore, covers, *from, size);
     plan.check(&scope.access())?;
+    plan.check_reviewed(scope.store, restore)?;
     check_emptied(scope, number, &plan)?;
 
     // The survey only counts and checks the objects. It makes no files. An item `rewinds` if its

@@ -7,7 +7,7 @@
 //! The *levels* of a namespace are the names of its parents and its own. A *position* is the
 //! *generation* (epoch) of the cluster and an LSN.
 
-use quorate_guest::{Table, codec, versioned};
+use quorate_guest::{Codec, DecodeError, Reader, Table, Writer, codec, versioned};
 
 use super::command::Swap;
 use crate::shared::keys::tag;
@@ -48,8 +48,33 @@ pub struct Restore {
     /// was outdated. At a limit the restore fails, so that busy tables cannot keep it running for
     /// ever.
     pub repeats: u64,
+    /// The LSN in `IF VERSION`. The restore fails if it would overwrite a later change.
+    pub reviewed: Option<u64>,
 }
-versioned!(struct Restore { 1 = { warehouse, reach, at, user, repeats } });
+
+// Layout 2 adds `reviewed`. A restore without a condition keeps the bytes of layout 1.
+impl Codec for Restore {
+    fn encode(&self, out: &mut Writer) {
+        out.byte(if self.reviewed.is_some() { 2 } else { 1 });
+        self.warehouse.encode(out);
+        self.reach.encode(out);
+        (self.at, self.user, self.repeats).encode(out);
+        if let Some(reviewed) = self.reviewed {
+            reviewed.encode(out);
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let layout = input.byte()?;
+        if !matches!(layout, 1 | 2) {
+            return Err(DecodeError::Unknown(layout));
+        }
+        let (warehouse, reach) = <(u64, Reach)>::decode(input)?;
+        let (at, user, repeats) = <(Stamp, u64, u64)>::decode(input)?;
+        let reviewed = if layout == 2 { Some(u64::decode(input)?) } else { None };
+        Ok(Self { warehouse, reach, at, user, repeats, reviewed })
+    }
+}
 
 /// The document with which a table or view gets the content of the moment.
 #[derive(Debug, Clone, PartialEq, Eq)]

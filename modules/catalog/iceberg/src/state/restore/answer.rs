@@ -139,6 +139,16 @@ fn statements(
     [Some(before), tag, Some(undo.join("; "))]
 }
 
+/// Returns the undo of a merge or restore for its event. The statement names only the catalog,
+/// because a reader of the event may not see the databases.
+pub(crate) fn undo_for_event(catalog: &str, generation: u64, command: CommandId) -> String {
+    let CommandId { lsn, number } = command;
+    let target = RestoreTarget::Catalog(catalog.to_owned());
+    let moment = format!("{generation}:{}", lsn - 1);
+    let restore = RestoreStatement::Begin { target, moment, explain: false };
+    format!("{restore} {ONLY_UNTIL} '{generation}:{lsn}' {OF_COMMAND} '{number}'")
+}
+
 /// The levels of a database, and perhaps a table in it. Without levels, it is the catalog.
 type RestoredName<'a> = (&'a [String], Option<&'a str>);
 

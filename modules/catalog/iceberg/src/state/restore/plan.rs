@@ -37,6 +37,7 @@ use crate::state::rules::lost;
 
 mod left;
 pub mod parts;
+pub(crate) mod reviewed;
 mod undo;
 
 /// The number of erased tables, and of unregistered ones, that a plan reads for its warnings.

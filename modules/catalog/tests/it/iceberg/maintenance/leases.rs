@@ -4,7 +4,7 @@ use catalog_iceberg::state::maintenance::leases::FAILURES_MAX;
 use catalog_iceberg::state::maintenance::queue::ENDED_MAX;
 use serde_json::json;
 
-use super::super::client::{JACK, LAKE};
+use super::super::client::{Client, JACK, LAKE};
 use super::{DAY, HOUR, Maintained, SECOND, assert_idle, files, maintained};
 
 #[test]
@@ -174,4 +174,13 @@ fn the_counts_tell_when_the_next_task_can_be_claimed() {
     client.harness.time_us = next_ms * 1000;
     assert_eq!(client.work(), ["clean"]);
     assert_eq!(client.shown("maintenance_counts", &[2, 9]), ["0 NULL"]);
+}
+
+#[test]
+fn each_user_sees_a_pause_also_without_a_maintained_table() {
+    let mut client = Client::new();
+    for (statement, is_paused) in [("PAUSE MAINTENANCE", "1"), ("RESUME MAINTENANCE", "0")] {
+        client.run_for_jack(&[statement]);
+        assert_eq!(client.shown("maintenance_status", &[0]), [is_paused]);
+    }
 }

@@ -29,9 +29,11 @@ fn a_restore_is_logged_and_stored_in_these_bytes() {
     let reach = Reach::Table { levels: vec!["d".into()], name: "t".into() };
     assert_golden(&reach, b"\x00\x01\x01d\x01t");
     let (reach, at) = (Reach::Below(Vec::new()), Stamp { lsn: 6, time_us: 7 });
-    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9 };
+    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9, reviewed: None };
     let row = b"\x01\x05\x01\x00\x06\x07\x08\x09";
     assert_golden(&restore, row);
+    let conditional = Restore { reviewed: Some(10), ..restore.clone() };
+    assert_golden(&conditional, b"\x02\x05\x01\x00\x06\x07\x08\x09\x0a");
     let rewound = Rewound { id: 2, version: 3, swap: None, warnings: vec!["w".into()] };
     let draft = b"\x01\x02\x03\x00\x01\x01w";
     let stored = Stored { time_us: 4, rewound: rewound.clone() };
@@ -102,7 +104,7 @@ fn a_large_restore_is_logged_and_stored_in_these_bytes() {
     let passes = vec![Survey, Databases, InPlace, Arrivals, Drops, RestorePass::End];
     assert_golden(&passes, b"\x06\x00\x01\x02\x03\x04\x05");
     let (reach, at) = (Reach::Below(Vec::new()), Stamp { lsn: 6, time_us: 7 });
-    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9 };
+    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9, reviewed: None };
     let (from, to) = (Cursor::default(), Cursor { pass: InPlace, after: Some(9) });
     let tally =
         RestoreTally { found: 5, prepared: 4, changed: 3, warnings: vec!["w".into()], left_out: 2 };
@@ -152,7 +154,7 @@ fn an_undo_of_one_command_is_logged_and_stored_in_these_bytes() {
     let step = Box::new(Step { number: 11, first: None, rewound: Vec::new(), last: None });
     assert_golden(&Action::UndoCommand { step, command }, b"\x22\x01\x0b\x00\x00\x00\x07\x08");
     let (reach, at) = (Reach::Below(Vec::new()), Stamp { lsn: 6, time_us: 7 });
-    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9 };
+    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9, reviewed: None };
     let bytes = [&b"\x09"[..], &restore.pack(), b"\x07\x08"].concat();
     assert_golden(&Stage::BeginUndoCommand { restore, command }, &bytes);
     assert_golden(&Covers::Command(command), b"\x04\x07\x08");

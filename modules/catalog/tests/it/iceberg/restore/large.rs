@@ -320,13 +320,15 @@ fn more_objects_than_a_command_compares_are_explained_and_restored() {
     let mut client = many(1);
     (0..2001).for_each(|number| _ = client.sql(&format!("CREATE DATABASE lake.d{number}")));
     let explained = texts(&client.sql(&format!("EXPLAIN {CATALOG}")));
-    assert_eq!(explained[0], ["shop.t0", "table", "change", "10", "0", "", "NULL"]);
+    assert_eq!(explained[0][..7], ["shop.t0", "table", "change", "10", "0", "", "NULL"]);
+    assert_eq!(explained[2001][7], format!("1:{}", client.harness.lsn));
     assert_eq!(
         (explained.len(), explained[2001][..3].join(" ")),
         (2002, "d0 database drop".into())
     );
     client.run_for_jack(&["GRANT SELECT ON TABLE lake.shop.t0 TO jack"]);
-    assert_eq!(texts(&client.sql(&format!("EXPLAIN {CATALOG}"))), explained[..1]);
+    let seen = texts(&client.sql(&format!("EXPLAIN {CATALOG}")));
+    assert_eq!((seen.len(), &seen[0][..7]), (1, &explained[0][..7]));
     client.run_as_root(&[]);
     assert_eq!(texts(&client.sql(CATALOG))[0][0], "2002");
     assert_eq!(client.content("lake"), client.content("lake@m"));

@@ -93,6 +93,22 @@ fn merges(client: &Client) -> Vec<Value> {
 }
 
 #[test]
+fn the_undo_in_the_event_of_a_merge_takes_back_only_that_merge() {
+    for size in ["0", "1"] {
+        let mut client = branched();
+        client.sql(&format!("ALTER CATALOG lake SET ('restore.step-size' = '{size}')"));
+        run(&mut client, "CREATE TABLE @.shop.daily (a INT); DROP TABLE @.shop.items");
+        client.sql(MERGE);
+        client.create("later");
+        let undo = merges(&client)[0]["undo"].as_str().unwrap().to_owned();
+        client.sql(&undo);
+        let names = Vec::from_iter(client.content("lake").into_keys());
+        let tables = Vec::from_iter(names.iter().filter_map(|name| name.strip_prefix("shop.")));
+        assert_eq!(tables, ["items", "later", "orders"]);
+    }
+}
+
+#[test]
 fn one_command_publishes_the_branch_and_a_tag_keeps_the_way_back_for_seven_days() {
     let mut client = branched();
     insert(&mut client, DEV, "shop.orders");
@@ -107,8 +123,12 @@ fn one_command_publishes_the_branch_and_a_tag_keeps_the_way_back_for_seven_days(
     assert_eq!(row, format!("3|1:{lsn}|{tag}|{undo}"));
     assert_eq!(texts(&client.sql(MERGE)), [["0", "NULL", "NULL", "NULL"]]);
     let [base, last] = [lsn - 3, lsn].map(|lsn| format!("1:{lsn}"));
+    let mut events = merges(&client);
+    let undo = events[0].as_object_mut().unwrap().remove("undo").unwrap();
+    let undo = undo.as_str().unwrap().replace('"', "'");
+    assert_eq!(undo, format!("RESTORE CATALOG `lake` TO '{last}' {limit}"));
     let event = json!({ "action": "merge branch", "user": "root", "moment": base, "before": last });
-    assert_eq!(merges(&client), [event]);
+    assert_eq!(events, [event]);
 
     client.sql("DROP BRANCH dev ON CATALOG lake");
     client.pass(6 * DAY_US);

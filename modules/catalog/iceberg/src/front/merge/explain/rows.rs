@@ -317,8 +317,8 @@ impl<'a> ExplainedRows<'a> {
         // lake to that time, and never runs it. An empty `Reach::Below` stands for the whole
         // catalog.
         let (&Branch { warehouse, at, .. }, reach) = (self.branch, Reach::Below(Vec::new()));
-        let back =
-            Restore { warehouse, reach, at, user: self.access.context.caller.id, repeats: 0 };
+        let user = self.access.context.caller.id;
+        let back = Restore { warehouse, reach, at, user, repeats: 0, reviewed: None };
         let (mut plan, next) = plan::Plan::part(self.access.store, &back, Covers::All, from, size);
         // `hide` removes the objects that the caller may not see. In each item, `then` is the
         // object when the branch began, and `now` is the object in the lake today.

@@ -127,7 +127,7 @@ fn each_listed_statement_reads_each_kind_of_comment_and_blank() {
     let listed = <catalog::Catalog as quorate_guest::Machine>::describe().statements;
     let whole = [MERGE, EXPLAIN, DROP, REPLACE, "SHOW BRANCHES FROM lake", "SHOW WEBHOOKS"];
     for statement in listed.iter().map(|kind| kind.syntax.as_str()).chain(whole) {
-        for gap in ["--nightly\n", "------\n", "# a\n", "/* a */", "/*!*/", "\u{a0}", "\u{b}"] {
+        for gap in ["-- nightly\n", "--\n", "# a\n", "/* a */", "/*!*/", "\u{a0}", "\u{b}"] {
             let text = format!("{gap}{}", statement.replacen(' ', &format!(" {gap}"), 1));
             assert_eq!(outcome(&text), outcome(statement), "{text:?}");
         }
