@@ -191,8 +191,9 @@ fn under_writes_all_queries_of_a_stream_show_one_state_also_after_a_change_of_th
 
 #[test]
 fn a_subscriber_that_reads_nothing_delays_nobody_and_skips_to_the_newest_result() {
-    // Far more than the buffers of a connection hold.
-    const WRITES: u32 = 100;
+    // Their results are four times what the buffers of a connection hold. More would take a busy
+    // machine longer than a frontend keeps a connection that accepts nothing.
+    const WRITES: u32 = 40;
     let cluster = Cluster::start_with(1, Some(modules::BOARD));
     let client = board(&cluster.frontends[0]);
     let long = query("text", json!({"id": 1, "bytes": 500_000}));
