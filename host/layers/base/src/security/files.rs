@@ -78,12 +78,16 @@ impl Files {
         let found = settings.dir.as_deref().map(Self::read).transpose()?;
         let Some(dir) = authority_dir(settings) else { return Ok(found) };
         let secrets = ClusterSecrets::read(settings)?;
+        // The CA in `tls_dir` is the operator's, who may have no other copy of its key.
+        let cure = if dir == settings.secrets_dir {
+            "Copy both from another frontend of the cluster. A frontend that is alone makes a new \
+             CA if you delete both"
+        } else {
+            "The key must be that of the first CA in the file. Copy both again from the place \
+             where you keep your CA"
+        };
         let unusable = |reason: String| {
-            format!(
-                "check {} and {CA_KEY}: {reason}. Copy both from another frontend of the cluster. \
-                 A frontend that is alone makes a new CA if you delete both",
-                dir.join(CA).display()
-            )
+            format!("check {} and {CA_KEY}: {reason}. {cure}", dir.join(CA).display())
         };
         let authority = secrets.authority().ok_or_else(|| unusable(format!("{CA} is missing")))?;
 

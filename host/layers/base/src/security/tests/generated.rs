@@ -39,6 +39,16 @@ async fn a_frontend_without_its_ca_notices_the_calls_of_a_cluster() {
 }
 
 #[test]
+fn an_operator_is_never_told_to_delete_a_ca_that_the_frontend_has_not_made() {
+    let (dir, authority) = (tempfile::tempdir().unwrap(), issue::authority("Own", 999).unwrap());
+    fs::write(dir.path().join(CA), &authority.certificate).unwrap();
+    fs::write(dir.path().join(CA_KEY), &authority.key[..authority.key.len() / 2]).unwrap();
+
+    let refusal = tls(&[("tls_dir", dir.path().to_str().unwrap())]).err().unwrap().to_string();
+    assert!(refusal.contains("where you keep your CA") && !refusal.contains("delete"), "{refusal}");
+}
+
+#[test]
 fn a_join_secret_knows_itself_and_its_own_tokens() {
     let [own, other] = [secret(), secret()].map(|text| JoinSecret::parse(&text).unwrap());
     let token = own.new_token().unwrap();
