@@ -54,7 +54,8 @@ pub use lock::PidFile;
 pub use notes::{Note, Notes};
 pub use owner::{Handover, create_folder, open_log};
 
-use super::log::{has_database, open_fence};
+use super::file_check::has_database;
+use super::log::{DATABASE_FOLDER, open_fence};
 use super::sync_directory;
 use crate::config::SECRETS_FOLDER;
 use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
@@ -265,7 +266,7 @@ impl DataDirectory {
     /// - When there is a log, but no identity. The frontend would then found or join a cluster with
     ///   an old log.
     pub fn identity(&self) -> Result<Option<Identity>, DirectoryError> {
-        let has_log = has_database(&self.log());
+        let has_log = has_database(&self.log().join(DATABASE_FOLDER));
         let Some(lines) = read_lines(&self.path, "identity")? else {
             return match has_log {
                 true => Err(damaged(&self.path, "identity", "it is missing, but there is a log")),

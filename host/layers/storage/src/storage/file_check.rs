@@ -34,6 +34,11 @@ pub fn is_table(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "sst")
 }
 
+/// Returns whether a path is that of a table file or of a WAL.
+pub(super) fn has_rows(path: &Path) -> bool {
+    is_table(path) || path.extension().is_some_and(|extension| extension == "log")
+}
+
 /// Returns the folder of a database, and then its complete table files.
 pub(super) fn database_files(db: &DB) -> Vec<PathBuf> {
     let tables = db.live_files().unwrap_or_default();
@@ -82,16 +87,17 @@ pub fn check_table(table: &Path, scratch: &Path) -> Result<(), DiskError> {
     rows.status().map_err(failed)
 }
 
-/// Fails if `folder` has rows of a database, but not the file that names its manifest. RocksDB
-/// would create an empty database there, and delete the rows.
+/// Returns whether `folder` contains a database, even a damaged one.
+pub(super) fn has_database(folder: &Path) -> bool {
+    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_name() == CURRENT || has_rows(&entry.path()))
+}
+
+/// Fails if the database in `folder` lacks the file that names its manifest. RocksDB would create
+/// an empty database there, and delete the rows.
 pub(super) fn check_current(folder: &Path) -> Result<(), DiskError> {
     let current = folder.join(CURRENT);
-    if current.exists() {
-        return Ok(());
-    }
-    let entries = fs::read_dir(folder).map_err(|error| DiskError::from_io(folder, &error))?;
-    let has_rows = |path: &Path| path.extension().is_some_and(|it| it == "sst" || it == "log");
-    if entries.flatten().any(|entry| has_rows(&entry.path())) {
+    if !current.exists() && has_database(folder) {
         return Err(DiskError::new(StorageErrorKind::Damage, current, "it is missing"));
     }
     Ok(())
@@ -102,6 +108,7 @@ pub(super) fn check_current(folder: &Path) -> Result<(), DiskError> {
 /// # Errors
 /// When the list is damaged or cannot be read.
 pub fn check_table_list(folder: &Path) -> Result<(), DiskError> {
+    check_current(folder)?;
     let current = || fs::read_to_string(folder.join(CURRENT)).ok();
     let before = current();
     let Err(error) = DB::list_cf(&Options::default(), folder) else { return Ok(()) };

@@ -60,7 +60,7 @@ pub use offline::Positions;
 use parking_lot::{Condvar, Mutex};
 pub use pins::LogPin;
 pub use rocks::RocksLogDevice;
-pub(in crate::storage) use rocks::{has_database, open_fence};
+pub(in crate::storage) use rocks::{DATABASE_FOLDER, open_fence};
 pub use sim::{SimFault, SimLogDevice};
 pub use speed::DiskSpeed;
 pub use state::WriteCounters;

@@ -213,7 +213,8 @@ fn a_log_without_identity_is_refused_and_kept() {
     let (dir, open) = opened();
     open.set_identity(&identity()).unwrap();
     fs::create_dir(open.log().join("db")).unwrap();
-    fs::write(open.log().join("db/CURRENT"), "").unwrap();
+    // Its rows make it a log, even if its other files are gone.
+    fs::write(open.log().join("db/000004.log"), "").unwrap();
     fs::remove_file(dir.path().join("identity")).unwrap();
     let error = open.identity().unwrap_err().to_string();
     assert!(error.contains("identity is damaged: it is missing"), "{error}");

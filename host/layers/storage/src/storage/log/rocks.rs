@@ -34,6 +34,8 @@ use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};
 use crate::storage::{Space, Watermarks};
 
+/// The folder of the database in the log's directory.
+pub(in crate::storage) const DATABASE_FOLDER: &str = "db";
 /// Size of the cache for blocks that were read. It is small, because old entries are rarely read,
 /// and the log itself keeps the newest entries in memory.
 const BLOCK_CACHE_BYTES: usize = 8 << 20;
@@ -89,7 +91,7 @@ impl RocksLogDevice {
         fence: &Path,
         write_buffer_bytes: usize,
     ) -> Result<Arc<Self>, LogError> {
-        let path = directory.join("db");
+        let path = directory.join(DATABASE_FOLDER);
         let fence_path = fence.to_owned();
         fs::create_dir_all(&path).map_err(|e| DiskError::from_io(&path, &e))?;
         check_current(&path)?;
@@ -202,11 +204,6 @@ impl RocksLogDevice {
             Ok((u64::from_be_bytes(index), record.into()))
         })
     }
-}
-
-/// Returns whether a log's directory contains a database, even a damaged one.
-pub(in crate::storage) fn has_database(directory: &Path) -> bool {
-    directory.join("db/CURRENT").exists()
 }
 
 /// Opens the fence file. Creates it, durably on return, if there is none.

@@ -157,6 +157,25 @@ fn a_state_on_disk_opens_again_after_a_drop() {
 }
 
 #[test]
+fn a_state_without_the_name_of_its_manifest_is_damaged_and_keeps_its_rows() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = RocksState::open(dir.path(), small()).unwrap();
+    store.commit(put(&[(1, b"kept")])).unwrap();
+    store.flush().unwrap();
+    drop(store);
+    let [current, aside] = ["CURRENT", "aside"].map(|name| dir.path().join(name));
+    std::fs::rename(&current, &aside).unwrap();
+
+    let missing = DiskError::new(StorageErrorKind::Damage, &current, "it is missing");
+    assert_eq!(RocksState::open(dir.path(), small()).err().unwrap().0, missing);
+    assert_eq!(crate::storage::file_check::check_table_list(dir.path()), Err(missing));
+
+    std::fs::rename(&aside, &current).unwrap();
+    let store = RocksState::open(dir.path(), small()).unwrap();
+    assert_eq!(all(&store), [(key(1), Bytes::from_static(b"kept"))]);
+}
+
+#[test]
 fn a_process_that_is_killed_loses_only_the_commits_since_the_last_flush() {
     let dir = tempfile::tempdir().unwrap();
     let [running, killed] = ["running", "killed"].map(|name| dir.path().join(name));

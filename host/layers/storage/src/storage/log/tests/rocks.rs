@@ -1,6 +1,6 @@
 //! The log on a real RocksDB, with its thread.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::*;
 
@@ -97,6 +97,27 @@ async fn a_log_that_lost_its_tail_is_refused() {
     // Follows the advice that the error gives for a log that is known to be complete.
     std::fs::remove_file(dir.path().join("fence")).unwrap();
     assert_eq!(open(dir.path()).unwrap().durable(), Some(id(1, 7)));
+}
+
+/// Returns the files of the log's database whose names contain `part`.
+fn files(path: &Path, part: &str) -> Vec<PathBuf> {
+    let folder = path.join("db");
+    let names = crate::storage::folder::names(&folder).unwrap().into_iter();
+    names.filter(|name| name.contains(part)).map(|name| folder.join(name)).collect()
+}
+
+#[tokio::test]
+async fn a_log_whose_wal_was_deleted_is_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(written(dir.path()).await);
+    let log = open(dir.path()).unwrap();
+    append(&log, entries(1, 9..12)).await;
+    log.close().unwrap();
+
+    for wal in files(dir.path(), ".log") {
+        std::fs::remove_file(wal).unwrap();
+    }
+    assert!(matches!(open(dir.path()), Err(LogError::Behind { .. })));
 }
 
 #[tokio::test]
