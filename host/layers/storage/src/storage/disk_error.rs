@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::{fmt, io};
 
+use super::file_check::has_rows;
+
 /// The class of a storage failure. It decides who must act, and which exit code the process has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StorageErrorKind {
@@ -47,7 +49,7 @@ impl DiskError {
         let says = |text: &str| error.as_ref().contains(text);
         // A file was deleted, or a wrong digit in `CURRENT` names a manifest that does not exist.
         let lacks_file = says("No such file or directory")
-            && ["/MANIFEST-", ".sst", ".log"].into_iter().any(says);
+            && error.as_ref().split(": ").map(Path::new).any(is_irreplaceable);
         let kind = if texts.into_iter().any(says) {
             StorageErrorKind::Full
         } else if error.kind() == rocksdb::ErrorKind::Corruption || lacks_file {
@@ -57,6 +59,13 @@ impl DiskError {
         };
         Self::new(kind, path, error.as_ref())
     }
+}
+
+/// Returns whether a path is that of a manifest or of rows. The names of its folders do not count,
+/// because an operator chooses them.
+fn is_irreplaceable(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default();
+    has_rows(path) || name.as_encoded_bytes().starts_with(b"MANIFEST-")
 }
 
 /// Returns whether a write has failed because a disk is full or a quota is used up.

@@ -226,6 +226,18 @@ mod tests {
     }
 
     #[test]
+    fn the_name_of_a_missing_file_decides_on_damage_and_not_that_of_its_folder() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = dir.path().join("MANIFEST-1/my.sst/raft.log/db");
+        let kind = || check_table_list(&folder).unwrap_err().kind;
+        assert_eq!(kind(), StorageErrorKind::Disk);
+
+        fs::create_dir_all(&folder).unwrap();
+        fs::write(folder.join(CURRENT), "MANIFEST-000007\n").unwrap();
+        assert_eq!(kind(), StorageErrorKind::Damage);
+    }
+
+    #[test]
     fn a_wrong_record_in_an_intact_block_is_damage() {
         let dir = tempfile::tempdir().unwrap();
         let db = DB::open_default(dir.path().join("db")).unwrap();
