@@ -448,8 +448,9 @@ fn open_databases(
     let options = RocksStateOptions { write_buffer_bytes, ..RocksStateOptions::default() };
     let (device, state) = std::thread::scope(|scope| {
         let state = scope.spawn(|| StateDirectories::open(&directory.state(), options));
-        let device =
-            RocksLogDevice::open_with(&directory.log(), &directory.fence(), log_buffer_bytes);
+        let (log, fence) = (directory.log(), directory.fence());
+        let device = RocksLogDevice::check(&log, &fence)
+            .and_then(|()| RocksLogDevice::open_with(&log, &fence, log_buffer_bytes));
         (device, state.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
     });
     let (device, reserve) = (device?, Arc::clone(&disk));

@@ -27,7 +27,7 @@ const ONLY_TABLE: &str = "000001.sst";
 /// Size of the cache for the index and the filter of that file, in bytes.
 const BLOCK_CACHE_BYTES: usize = 1 << 20;
 /// Any limit keeps RocksDB from trying its mode for fully compacted databases first.
-const OPEN_FILES_MAX: i32 = 64;
+pub(super) const OPEN_FILES_MAX: i32 = 64;
 
 /// Returns whether a path is that of a table file, which never changes after it was written.
 pub fn is_table(path: &Path) -> bool {

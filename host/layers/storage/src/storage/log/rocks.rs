@@ -27,8 +27,11 @@ use rocksdb::{
 
 use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
 use super::error::LogError;
+use super::fence::Fence;
+use super::state::State;
+use super::tail::LogOptions;
 use crate::faults;
-use crate::storage::file_check::{check_current, database_files};
+use crate::storage::file_check::{OPEN_FILES_MAX, check_current, database_files, has_database};
 use crate::storage::lack_of_room::RoomMaker;
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};
@@ -91,19 +94,47 @@ impl RocksLogDevice {
         fence: &Path,
         write_buffer_bytes: usize,
     ) -> Result<Arc<Self>, LogError> {
+        let device = Self::without_database(directory, fence, write_buffer_bytes)?;
+        let opened = Env::new().and_then(|mut environment| {
+            environment.set_high_priority_background_threads(FLUSH_THREADS);
+            DB::open(&options(write_buffer_bytes), &device.path)
+        });
+        *device.db.write() = Some(opened.map_err(|e| device.rocks(e))?);
+        Ok(Arc::new(device))
+    }
+
+    /// Refuses a log that has lost durable data, and changes no file of its database. RocksDB takes
+    /// a cut manifest or WAL for an interrupted write, so opening would delete what follows the cut.
+    ///
+    /// # Errors
+    /// As [`Log::open`](super::Log::open).
+    pub fn check(directory: &Path, fence: &Path) -> Result<(), LogError> {
+        let device = Self::without_database(directory, fence, LOG_BUFFER_BYTES)?;
+        if !has_database(&device.path) {
+            return Ok(());
+        }
+        let mut options = options(LOG_BUFFER_BYTES);
+        options.create_if_missing(false);
+        options.set_max_open_files(OPEN_FILES_MAX);
+        let opened = DB::open_for_read_only(&options, &device.path, false);
+        *device.db.write() = Some(opened.map_err(|e| device.rocks(e))?);
+
+        let state = State::load(device.location(), &device.load()?, LogOptions::default())?;
+        Fence::open(&device, &state.loaded()).map(drop)
+    }
+
+    fn without_database(
+        directory: &Path,
+        fence: &Path,
+        write_buffer_bytes: usize,
+    ) -> Result<Self, DiskError> {
         let path = directory.join(DATABASE_FOLDER);
         let fence_path = fence.to_owned();
         fs::create_dir_all(&path).map_err(|e| DiskError::from_io(&path, &e))?;
         check_current(&path)?;
         let fence = open_fence(fence).map_err(|e| DiskError::from_io(fence, &e))?;
-        let opened = Env::new().and_then(|mut environment| {
-            environment.set_high_priority_background_threads(FLUSH_THREADS);
-            DB::open(&options(write_buffer_bytes), &path)
-        });
-        let db = opened.map_err(|e| DiskError::from_rocks(&path, &e))?;
-        let db = RwLock::new(Some(db));
-        let (unsynced, room_maker) = Default::default();
-        Ok(Arc::new(Self { db, path, write_buffer_bytes, unsynced, room_maker, fence, fence_path }))
+        let (db, unsynced, room_maker) = Default::default();
+        Ok(Self { db, path, write_buffer_bytes, unsynced, room_maker, fence, fence_path })
     }
 
     /// Sets the function that is called whenever the disk refuses a write for lack of room. Only

@@ -6,6 +6,7 @@ use super::*;
 
 fn open(path: &Path) -> Result<Log, LogError> {
     let options = LogOptions { memory_bytes: 0, unapplied_bytes: 0 };
+    RocksLogDevice::check(path, &path.join("fence"))?;
     Log::open(RocksLogDevice::open(path, &path.join("fence"))?, options)
 }
 
@@ -118,6 +119,28 @@ async fn a_log_whose_wal_was_deleted_is_refused() {
         std::fs::remove_file(wal).unwrap();
     }
     assert!(matches!(open(dir.path()), Err(LogError::Behind { .. })));
+}
+
+#[tokio::test]
+async fn a_log_with_a_cut_manifest_is_refused_and_is_whole_again_with_an_intact_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = open(dir.path()).unwrap();
+    let manifest = files(dir.path(), "MANIFEST-").pop().unwrap();
+    let beginning = std::fs::read(&manifest).unwrap();
+    // The later flushes overwrite the first WAL, so only a table file has the first entries.
+    for first in [0, 3, 6, 9] {
+        append(&log, entries(1, first..first + 3)).await;
+        log.device().retire_wal();
+    }
+    log.close().unwrap();
+    let intact = std::fs::read(&manifest).unwrap();
+
+    std::fs::write(&manifest, beginning).unwrap();
+    let error = open(dir.path()).err().unwrap();
+    assert_eq!(error.trouble(), Some(crate::storage::StorageErrorKind::Damage), "{error}");
+
+    std::fs::write(&manifest, intact).unwrap();
+    assert_eq!(open(dir.path()).unwrap().read(0..u64::MAX, usize::MAX).unwrap().len(), 12);
 }
 
 #[tokio::test]
