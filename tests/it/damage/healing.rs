@@ -183,6 +183,29 @@ fn a_frontend_that_was_dropped_does_not_come_back_by_healing() {
     damage_log(&observer.meta_dir());
     observer.start();
     observer.expect_end(DAMAGE, &["cannot heal", "is not registered"]);
+    assert!(!observer.log().contains("Empty this data directory"), "there was no recovery");
     assert!(observer.meta_dir().join("log/db/CURRENT").exists());
     assert_eq!(client.ok("SHOW FRONTENDS").rows().len(), 1);
+}
+
+#[test]
+fn a_damaged_frontend_that_a_recovery_has_left_behind_is_not_told_to_recover_again() {
+    let mut cluster = Cluster::start_with(1, Some(modules::KV));
+    cluster.add_observer();
+    cluster.wait_whole();
+    cluster.frontends[1].stop();
+    cluster.frontends[0].stop();
+    let survivor = cluster.frontends[0].meta_dir().display().to_string();
+    run_program(["recover", "--yes", "--meta-dir", &survivor]).expect(0, &[]);
+    cluster.frontends[0].start_and_wait();
+
+    let observer = &mut cluster.frontends[1];
+    observer.helper = None;
+    damage_log(&observer.meta_dir());
+    observer.start();
+    let advice = eventually("its probe tells what to do", || {
+        observer.get_as("localhost", "/readyz").filter(|probe| probe.contains("in epoch 2"))
+    });
+    assert!(advice.contains("Empty this data directory"), "{advice}");
+    assert!(!advice.contains("quorate recover"), "{advice}");
 }

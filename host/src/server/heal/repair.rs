@@ -23,6 +23,7 @@ use super::{
 use crate::cluster::Environment;
 use crate::cluster::membership::bootstrap::{self, Entrant};
 use crate::cluster::membership::lobby::Lobby;
+use crate::cluster::membership::standing::generation_of;
 use crate::documents::Stores;
 use crate::maintenance::backup::ArchiveError;
 use crate::maintenance::{MaintenanceError, replace_state};
@@ -61,8 +62,8 @@ const STATE_CURE: &str = "Start a healthy frontend, and then this one. Or run `q
 const LOG_CURE: &str = "Start a majority of the other followers, and then this frontend. If the \
                         cluster has no such majority, run `quorate recover` on another frontend, \
                         or else restore a backup (docs/operate/repair.md)";
-const NEW_EPOCH_CURE: &str = "After a recovery or restore, empty this data directory, and add the \
-                              frontend again";
+const NEW_EPOCH_CURE: &str = "The cluster has gone on without this frontend, by a recovery or a \
+                              restore. Empty this data directory, and add the frontend again";
 
 /// The folder to which the damaged data was moved, or the reason why a peer has not helped.
 type PeerHelp = Result<PathBuf, Status>;
@@ -140,7 +141,7 @@ impl Repair<'_> {
     /// Returns the folder to which the damaged data was moved.
     async fn run(&self) -> Result<PathBuf, StartError> {
         let part = self.damage.part;
-        let (task, cure) = match part {
+        let (task, mut cure) = match part {
             DamagedPart::Log => ("its log is damaged, so it joins anew", LOG_CURE),
             _ => ("it replaces its state by that of another frontend", STATE_CURE),
         };
@@ -170,6 +171,10 @@ impl Repair<'_> {
                 if refusal.code() == Code::Aborted {
                     vain_rounds = 0;
                 }
+                // No frontend of a later epoch will ever help, and a second recovery would do harm.
+                if generation_of(&refusal).is_some_and(|epoch| epoch.0 > self.peers.generation) {
+                    cure = NEW_EPOCH_CURE;
+                }
                 // A frontend that heals too serves no calls for healing.
                 let is_healing = refusal.code() == Code::Unimplemented;
                 let reason =
@@ -182,7 +187,7 @@ impl Repair<'_> {
             {
                 return Ok(place);
             }
-            let obstacle = format!("no other frontend helps{refusals}. {cure}. {NEW_EPOCH_CURE}");
+            let obstacle = format!("no other frontend helps{refusals}. {cure}");
             if self.peers.addresses.is_empty() || vain_rounds >= VAIN_ROUNDS_MAX {
                 return Err(self.give_up(obstacle));
             }

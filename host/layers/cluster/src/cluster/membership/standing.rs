@@ -330,7 +330,7 @@ pub(in crate::cluster) fn is_of_other_cluster(status: &Status) -> bool {
 }
 
 /// Returns the generation of a frontend of this cluster that has refused the route of a call.
-pub(super) fn generation_of(status: &Status) -> Option<Generation> {
+pub fn generation_of(status: &Status) -> Option<Generation> {
     match stranger(status) {
         PeerAnswer::Generation(generation) => Some(generation),
         _ => None,
