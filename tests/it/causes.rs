@@ -145,6 +145,14 @@ fn a_frontend_whose_files_would_stop_its_next_start_is_not_healthy_and_may_not_s
     wait_healthy(&leader);
     run_program(status).expect(0, &[]);
 
+    let format = observer.meta_dir().join("format");
+    let intact = fs::read_to_string(&format).expect("each data directory has the file");
+    write(&format, "");
+    wait_problem(&leader, &observer, "cannot_restart", "format is damaged");
+    run_program(status).expect(6, &["degraded", "could not start again"]);
+    write(&format, &intact);
+    wait_healthy(&leader);
+
     write(&keys, "AWS_ENDPOINT_URL=127.0.0.1:1\n");
     wait_problem(&leader, &observer, "cannot_restart", "storage_keys_file");
 }

@@ -8,9 +8,9 @@ use std::time::Duration;
 use quorate_base::prometheus::MetricsText;
 use tokio::time::sleep;
 
-use crate::cluster::Health;
+use crate::cluster::{Cluster, Health};
 use crate::storage::scrub::Scrub;
-use crate::storage::{Log, StorageErrorKind};
+use crate::storage::{DataDirectory, Log, StorageErrorKind};
 use crate::types::ModuleDigest;
 use crate::wasm::{CompilePriority, Runtime};
 
@@ -21,6 +21,8 @@ const SCRUB_BYTES_PER_SECOND: u64 = 16 << 20;
 const FIRST_PAUSE_MAX: Duration = Duration::from_mins(5);
 /// Pause after the compiled files of each module.
 const MODULE_PAUSE: Duration = Duration::from_millis(250);
+/// Pause between two looks at the text files.
+const TEXTS_PAUSE: Duration = Duration::from_secs(2);
 
 /// The task that scrubs the files of one frontend.
 pub(super) struct Scrubber {
@@ -101,6 +103,18 @@ impl Scrubber {
         let checked = self.health.cluster().blocking(check).await;
         if let Err(reason) = checked.unwrap_or_else(|panic| Err(panic.to_string())) {
             tracing::warn!("the scrub skips the code of module {}: {reason}", digest.short());
+        }
+    }
+}
+
+/// Reports a text file of the data directory that would stop the next start. The scrub writes a
+/// damaged one again, but its next round may be hours away. Never returns.
+pub(super) async fn watch_texts(cluster: Cluster) {
+    loop {
+        sleep(TEXTS_PAUSE).await;
+        let meta_dir = cluster.config().get().meta_dir.clone();
+        if let Ok(checked) = cluster.blocking(move || DataDirectory::check_texts(&meta_dir)).await {
+            cluster.note_restart_obstacle("meta_dir", checked.err().map(|error| error.to_string()));
         }
     }
 }

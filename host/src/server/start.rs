@@ -398,6 +398,7 @@ fn add_tasks(
     tasks.add_loop("hangs", watch_hangs(health.clone(), log.clone()));
     tasks.add_loop("known peers", heal::note_peers(cluster.clone()));
     tasks.add_loop("damaged data", heal::delete_damaged(cluster.clone()));
+    tasks.add_loop("text files", super::scrub::watch_texts(cluster.clone()));
     super::budget::watch(tasks, cluster, &sessions.settings().memory);
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));

@@ -193,6 +193,17 @@ impl DataDirectory {
         Ok(Self { path: path.to_owned(), made: Vec::new(), _handover: handover, _lock: lock })
     }
 
+    /// Checks the text files without which the frontend of a data directory cannot start.
+    ///
+    /// # Errors
+    /// When one of them is missing, damaged or cannot be read.
+    pub fn check_texts(path: &Path) -> Result<(), DirectoryError> {
+        for name in ["format", "identity"] {
+            read_lines(path, name)?.ok_or_else(|| damaged(path, name, "it is missing"))?;
+        }
+        read_lines(path, "members").map(drop)
+    }
+
     /// Returns the id of the frontend process that has a data directory open, if any.
     ///
     /// # Errors
