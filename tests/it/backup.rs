@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::Read;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use quorate_tests::sim::Dice;
 use quorate_tests::writes::create_databases_during;
@@ -188,11 +188,10 @@ fn a_backup_is_saved_in_a_working_directory_that_its_absolute_path_does_not_reac
     assert_eq!(fs::read_dir(deep).expect("the folder exists").count(), 1);
 }
 
-#[test]
-fn the_log_stays_until_a_slow_backup_has_read_it() {
-    let dir = crate::folder();
-    let cluster = Cluster::start_in(dir.path(), 1, None);
-    lake::create(&cluster, &dir.path().join("lake"));
+/// Returns a cluster, and a `snapshot save` that waits until its output is read.
+fn slow_backup(dir: &Path) -> (Cluster, Child) {
+    let cluster = Cluster::start_in(dir, 1, None);
+    lake::create(&cluster, &dir.join("lake"));
     let frontend = &cluster.frontends[0];
     let client = frontend.mariadb();
     client.ok("ALTER SYSTEM CREATE IMAGE");
@@ -205,9 +204,30 @@ fn the_log_stays_until_a_slow_backup_has_read_it() {
     }
     let mut save = Command::new(binary());
     save.args(["snapshot", "save", "-", "--endpoints", &frontend.rpc()]).stdout(Stdio::piped());
-    let mut save = save.spawn().expect("the program starts");
+    let mut save = save.stderr(Stdio::piped()).spawn().expect("the program starts");
     let pipe = save.stdout.as_mut().expect("the output is piped");
     pipe.read_exact(&mut [0]).expect("the backup begins");
+    (cluster, save)
+}
+
+#[test]
+fn a_backup_whose_frontend_dies_fails_and_says_what_to_do() {
+    let dir = crate::folder();
+    let (mut cluster, save) = slow_backup(dir.path());
+    cluster.frontends[0].kill();
+
+    let ended = save.wait_with_output().expect("the program ends");
+    let message = String::from_utf8_lossy(&ended.stderr);
+    assert_eq!(ended.status.code(), Some(1), "{message}");
+    assert!(message.contains("incomplete") && message.contains("Run the command"), "{message}");
+}
+
+#[test]
+fn the_log_stays_until_a_slow_backup_has_read_it() {
+    let dir = crate::folder();
+    let (cluster, save) = slow_backup(dir.path());
+    let frontend = &cluster.frontends[0];
+    let client = frontend.mariadb();
 
     let wait_for_purges = |count| {
         let purges = || frontend.log().matches("purging the log").count();

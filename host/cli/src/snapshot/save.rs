@@ -203,10 +203,17 @@ fn parts(
     let mut stream = answer.into_inner();
     let progress = table::progress_bar("{bar:40} {bytes}/{total_bytes} {eta}");
     let next = move || -> NextPart {
-        let failed = |reason: &str| TransferError::Failed(reason.to_owned());
+        let interrupted = || TransferError::Failed("the backup was interrupted".to_owned());
+        // Each frontend has files of its own, so no other one can send the rest.
+        let failed = |reason: &str| {
+            TransferError::Failed(format!(
+                "the backup is incomplete: {reason}. Run the command again, with a frontend that \
+                 runs among --endpoints"
+            ))
+        };
         let next = async { tokio::time::timeout(IDLE_TIMEOUT, stream.message()).await };
         let next = runtime.block_on(stop.run_until_cancelled(next));
-        let next = next.ok_or_else(|| failed("the backup was interrupted"))?;
+        let next = next.ok_or_else(interrupted)?;
         let next = next.map_err(|_| failed("the frontend has stopped sending data"))?;
         let Some(response) = next.map_err(|status| failed(&call_error(&status).to_string()))?
         else {
