@@ -24,7 +24,7 @@ PAUSE_SECONDS_MAX = 0.5
 RETRY_SECONDS_MIN = 0.05
 DESCRIPTION = Request("/openapi.json")
 
-Kind = Literal["read", "stream"]
+Kind = Literal["command", "read", "stream"]
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ class Retries:
         self._distrusted: set[int] = set()
 
     def send(
-        self, request: Callable[[], Request], login: Login, kind: Kind = "read"
+        self, request: Callable[[], Request], login: Login, kind: Kind
     ) -> Success | Refusal | NoAnswer:
         """Makes one attempt. `request` is called once there is a connection for it."""
         self._index = index = self._route.frontends.chosen
@@ -97,7 +97,7 @@ class Retries:
             return failure
         if answer.status == HTTPStatus.OK:
             return Success(index, answer, body)
-        return Refusal.of(answer.status, body, answer.outcome)
+        return Refusal.of(answer.status, body, answer.outcome, is_read=kind != "command")
 
     def goes_on_after(self, refusal: Refusal, login: Login) -> bool:
         """Prepares another attempt. Returns false if that would be refused too."""

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
-from quorate._module_attempts import Retries, Route, Success, unreachable
+from quorate._module_attempts import Kind, Retries, Route, Success, unreachable
 from quorate._module_http import NoAnswer, Request
 from quorate._module_keys import Key, Keys
 from quorate._module_verdicts import Refusal
@@ -132,7 +132,8 @@ class Lane:
 
         #: Has each call that is sent, and whether it was in doubt before.
         sent: dict[Call, bool] = {}
-        answer = retries.send(lambda: self._next_request(sent, queries), login)
+        kind: Kind = "command" if self._client else "read"
+        answer = retries.send(lambda: self._next_request(sent, queries), login, kind)
         replies = self._replies_in(answer, max(len(sent), 1))
         with self._lock:
             for call, was_in_doubt in sent.items():

@@ -26,6 +26,12 @@ PASSING = (
 )
 # The errors that only a function returns, so that such a frontend has kept them for their keys.
 KEPT = ("APPLICATION", "CONFLICT", "DUPLICATE")
+# The errors that such a frontend refuses with, although their statuses do not show that.
+REFUSALS = ("DENIED", "MODULE_ABORTED")
+# The statuses that only a request gets that has not run.
+REFUSING = (400, 401, 404, 405, 409, 410, 411, 413, 414, 415, 422, 431, 501)
+# The statuses that a gateway repeats, but may send after it has forwarded the request.
+REFUSING_READS = (301, 302, 303, 307, 308, 403)
 
 
 @dataclass(frozen=True)
@@ -40,12 +46,12 @@ class Refusal:
     horizon: int | None
 
     @staticmethod
-    def of(status: int, body: bytes, stated: str | None) -> Refusal:
+    def of(status: int, body: bytes, stated: str | None, *, is_read: bool = False) -> Refusal:
         error = _module_errors.of_answer(status, body)
         horizon = json.loads(body).get("horizon") if error.error == "OUTCOME_UNKNOWN" else None
         if stated in VERDICTS:
             return Refusal(error, stated, True, horizon)
-        return Refusal(error, _verdict_on(status, error.error), False, horizon)
+        return Refusal(error, _verdict_on(status, error.error, is_read), False, horizon)
 
     @property
     def is_transient(self) -> bool:
@@ -58,14 +64,11 @@ class Refusal:
         return is_of_user or self.error.error is None
 
 
-def _verdict_on(status: int, error: str | None) -> str:
+def _verdict_on(status: int, error: str | None, is_read: bool) -> str:
     if error in KEPT:
         return "final"
-    if error in PASSING or status == HTTPStatus.TOO_MANY_REQUESTS:
+    if error in PASSING:
         return "retry"
-    if status == HTTPStatus.NOT_IMPLEMENTED or error == "MODULE_ABORTED":
+    if error in REFUSALS or status in REFUSING:
         return "refused"
-    # With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
-    if status == HTTPStatus.REQUEST_TIMEOUT or status > HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE:
-        return "unknown"
-    return "refused" if status >= HTTPStatus.MULTIPLE_CHOICES else "unknown"
+    return "refused" if is_read and status in REFUSING_READS else "unknown"

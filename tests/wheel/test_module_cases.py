@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 import quorate
 from quorate import _module_attempts
+from quorate._module_verdicts import Refusal
 from services import Relayed, in_turn, relay
 from waiting import SECONDS_MAX, wait_until
 
@@ -86,6 +87,27 @@ def test_the_caller_hears_the_truth(server, module, case, monkeypatch):
         server.on_post = in_turn(refuse if history == "alone" else Relayed.hang_up, refuse, refuse)
         with pytest.raises(TOLD[told]):
             module.call("put")
+
+
+def test_only_the_listed_statuses_are_refusals():
+    def refusing(is_read):
+        answers = {it: Refusal.of(it, b"<p>", None, is_read=is_read) for it in range(201, 600)}
+        return {status for status, answer in answers.items() if answer.verdict != "unknown"}
+
+    listed = CASES["statuses"]
+    assert refusing(is_read=False) == set(listed["refusing"])
+    assert refusing(is_read=True) == {*listed["refusing"], *listed["refusing_reads"]}
+
+
+def test_a_query_that_a_gateway_forbids_is_not_repeated(server, module):
+    with ExitStack() as ending:
+        hold_first(server, ending)
+        module.submit("put")
+        wait_until(lambda: server.posts, "the command is sent")
+        server.on_post = lambda request: request.answer(403, b"<p>")
+        with pytest.raises(quorate.CallError):
+            module.call("get")
+        assert len(server.posts) == 2
 
 
 def test_a_value_that_json_would_change_is_refused(server, module):

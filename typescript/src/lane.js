@@ -189,7 +189,12 @@ export class Lane {
     if (!reply || "success" in reply) return;
     first.failures += 1;
     if (reply.failure instanceof Silence) first.silences += 1;
-    if (isTransient(reply.failure)) frontends.leave(base, reply.failure);
+    if (isTransient(this.#verdictOn(reply.failure))) frontends.leave(base, reply.failure);
+  }
+
+  /** @param {unknown} failure */
+  #verdictOn(failure) {
+    return verdictOn(failure, this.#client === undefined);
   }
 
   /** Returns the calls for the next request, each with a key. */
@@ -215,7 +220,7 @@ export class Lane {
   #repliesAfter(failure, { calls, mayHaveLeft }) {
     if (failure instanceof Refused) this.#canShare = Refused.outcomeOf(failure) !== undefined;
     // The refusal may be one of sharing, as by a proxy's limit, so the first call goes alone next.
-    if (calls.length > 1 && !isTransient(failure)) return [];
+    if (calls.length > 1 && !isTransient(this.#verdictOn(failure))) return [];
     if (!mayHaveLeft() && failure instanceof NoAnswer) failure.wasSent = false;
     return calls.map(() => ({ failure }));
   }
@@ -237,11 +242,11 @@ export class Lane {
       return;
     }
 
-    const verdict = verdictOn(failure);
+    const verdict = this.#verdictOn(failure);
     call.lastFailure = failure;
     if (verdict === "unknown") call.mayHaveRun = true;
     if (verdict === "final" || (verdict === "refused" && !this.#client)) call.mayHaveRun = false;
-    if (isTransient(failure)) return;
+    if (isTransient(verdict)) return;
 
     if (hasStatus(failure, 401)) {
       this.#frontends.login.forget(login);

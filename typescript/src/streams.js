@@ -3,7 +3,7 @@
 import { hasStatus, NoAnswer, Refused } from "./errors.js";
 import { attemptMs, limitSilence, networkFailure, open, Silence } from "./frontends.js";
 import { EventParser } from "./server-events.js";
-import { isTransient } from "./verdicts.js";
+import { isTransient, verdictOn } from "./verdicts.js";
 
 /** @import { Frontends, Outgoing } from "./frontends.js" */
 /** @import { Scope } from "./scope.js" */
@@ -109,7 +109,7 @@ export class Reconnector {
       const wasNewest = this.#login !== undefined && login.forget(this.#login);
       if (this.#hasRenewed || !login.isRenewable) throw failure;
       this.#hasRenewed = wasNewest;
-    } else if (isTransient(failure)) {
+    } else if (isTransient(verdictOn(failure, true))) {
       this.#frontends.leave(this.base, failure);
     } else {
       throw failure;

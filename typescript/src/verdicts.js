@@ -24,13 +24,20 @@ const PASSING = [
 ];
 /** The errors that only a function returns, and that such a frontend keeps for their keys. */
 const KEPT = ["APPLICATION", "CONFLICT", "DUPLICATE"];
+/** The errors that such a frontend refuses with, although their statuses do not show that. */
+const REFUSALS = ["DENIED", "MODULE_ABORTED"];
+/** The statuses that only a request gets that has not run. */
+const REFUSING = [400, 401, 404, 405, 409, 410, 411, 413, 414, 415, 422, 431, 501];
+/** The statuses that a gateway repeats, but may send after it has forwarded the request. */
+const REFUSING_READS = [301, 302, 303, 307, 308, 403];
 
 /**
  * A frontend states its verdict. Only a proxy and a frontend of release 0.6.0 do not.
  * @param {unknown} failure
+ * @param {boolean} isRead true if the request is known to change nothing
  * @returns {Verdict}
  */
-export function verdictOn(failure) {
+export function verdictOn(failure, isRead) {
   if (failure instanceof NoAnswer && !failure.wasSent) return "retry";
   if (!(failure instanceof Refused)) return "unknown";
   const stated = VERDICTS.find((verdict) => verdict === Refused.outcomeOf(failure));
@@ -38,14 +45,13 @@ export function verdictOn(failure) {
 
   const { error = "", status = 0 } = failure;
   if (KEPT.includes(error)) return "final";
-  if (PASSING.includes(error) || status === 429) return "retry";
-  // With 408 and with its own statuses above 431, a proxy gives up a request that it has sent.
-  const isRefusal = (status >= 300 && status <= 431 && status !== 408) || status === 501;
-  return isRefusal || error === "MODULE_ABORTED" ? "refused" : "unknown";
+  if (PASSING.includes(error)) return "retry";
+  if (REFUSALS.includes(error) || REFUSING.includes(status)) return "refused";
+  return isRead && REFUSING_READS.includes(status) ? "refused" : "unknown";
 }
 
 /**
  * Returns whether another attempt can end otherwise.
- * @param {unknown} failure
+ * @param {Verdict} verdict
  */
-export const isTransient = (failure) => ["retry", "unknown"].includes(verdictOn(failure));
+export const isTransient = (verdict) => verdict === "retry" || verdict === "unknown";

@@ -8,7 +8,9 @@ import { createServer as createPlainServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { refusalIn } from "../../../typescript/src/errors.js";
 import { connect, OutcomeUnknown, Unavailable } from "../../../typescript/src/index.js";
+import { verdictOn } from "../../../typescript/src/verdicts.js";
 import { eventually } from "./cluster.js";
 
 /** @import { ServerResponse } from "node:http" */
@@ -92,6 +94,25 @@ for (const one of /** @type {Case[]} */ ([...cases.errors, ...cases.answers])) {
     }
   });
 }
+
+test("only the listed statuses are refusals", () => {
+  const statuses = Array.from({ length: 600 }, (_, status) => status);
+  const answers = statuses.map((status) => refusalIn(status, "<p>", undefined));
+  const refusing = (/** @type {boolean} */ isRead) =>
+    new Set(answers.filter((it) => verdictOn(it, isRead) !== "unknown").map((it) => it.status));
+  const listed = cases.statuses;
+  assert.deepEqual(refusing(false), new Set(listed.refusing));
+  assert.deepEqual(refusing(true), new Set([...listed.refusing, ...listed.refusing_reads]));
+});
+
+test("a query that a gateway forbids is not repeated", async (t) => {
+  const { client, posts } = await scripted(t, ({ call }, answer) => {
+    if (call === "get") answer.writeHead(403).end("<p>");
+  });
+  client.call("put").catch(() => {});
+  await assert.rejects(client.call("get"), { name: "Refused", status: 403 });
+  assert.equal(posts.filter(({ call }) => call === "get").length, 1);
+});
 
 test("a value that JSON would change is sent as it was meant, or refused", async (t) => {
   const { client, posts } = await scripted(t, echo);
