@@ -203,8 +203,9 @@ fn a_damaged_frontend_that_a_recovery_has_left_behind_is_not_told_to_recover_aga
     observer.helper = None;
     damage_log(&observer.meta_dir());
     observer.start();
-    let advice = eventually("its probe tells what to do", || {
-        observer.get_as("localhost", "/readyz").filter(|probe| probe.contains("in epoch 2"))
+    let advice = eventually("its log tells what to do", || {
+        let log = observer.log();
+        log.lines().find(|line| line.contains("no other frontend helps")).map(str::to_owned)
     });
     assert!(advice.contains("Empty this data directory"), "{advice}");
     assert!(!advice.contains("quorate recover"), "{advice}");
