@@ -121,7 +121,7 @@ impl HttpReply {
     }
 
     /// Adds the verdict if the path names a module. Other paths belong to protocols of their own.
-    fn judged(mut self, path: &str, verdict: Verdict) -> Self {
+    pub(crate) fn judged(mut self, path: &str, verdict: Verdict) -> Self {
         if named(path).is_some() {
             self.set_header(Verdict::HEADER, verdict.name());
         }
