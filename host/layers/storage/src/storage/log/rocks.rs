@@ -104,7 +104,7 @@ impl RocksLogDevice {
     }
 
     /// Refuses a log that has lost durable data, and changes no file of its database. RocksDB takes
-    /// a cut manifest or WAL for an interrupted write, so opening would delete what follows the cut.
+    /// a cut manifest or WAL for an interrupted write, so opening would delete the later data.
     ///
     /// # Errors
     /// As [`Log::open`](super::Log::open).
