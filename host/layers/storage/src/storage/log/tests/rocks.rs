@@ -1,11 +1,12 @@
 //! The log on a real RocksDB, with its thread.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::*;
 
 fn open(path: &Path) -> Result<Log, LogError> {
     let options = LogOptions { memory_bytes: 0, unapplied_bytes: 0 };
+    RocksLogDevice::check(path, &path.join("fence"))?;
     Log::open(RocksLogDevice::open(path, &path.join("fence"))?, options)
 }
 
@@ -97,6 +98,49 @@ async fn a_log_that_lost_its_tail_is_refused() {
     // Follows the advice that the error gives for a log that is known to be complete.
     std::fs::remove_file(dir.path().join("fence")).unwrap();
     assert_eq!(open(dir.path()).unwrap().durable(), Some(id(1, 7)));
+}
+
+/// Returns the files of the log's database whose names contain `part`.
+fn files(path: &Path, part: &str) -> Vec<PathBuf> {
+    let folder = path.join("db");
+    let names = crate::storage::folder::names(&folder).unwrap().into_iter();
+    names.filter(|name| name.contains(part)).map(|name| folder.join(name)).collect()
+}
+
+#[tokio::test]
+async fn a_log_whose_wal_was_deleted_is_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(written(dir.path()).await);
+    let log = open(dir.path()).unwrap();
+    append(&log, entries(1, 9..12)).await;
+    log.close().unwrap();
+
+    for wal in files(dir.path(), ".log") {
+        std::fs::remove_file(wal).unwrap();
+    }
+    assert!(matches!(open(dir.path()), Err(LogError::Behind { .. })));
+}
+
+#[tokio::test]
+async fn a_log_with_a_cut_manifest_is_refused_and_is_whole_again_with_an_intact_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = open(dir.path()).unwrap();
+    let manifest = files(dir.path(), "MANIFEST-").pop().unwrap();
+    let beginning = std::fs::read(&manifest).unwrap();
+    // The later flushes overwrite the first WAL, so only a table file has the first entries.
+    for first in [0, 3, 6, 9] {
+        append(&log, entries(1, first..first + 3)).await;
+        log.device().retire_wal();
+    }
+    log.close().unwrap();
+    let intact = std::fs::read(&manifest).unwrap();
+
+    std::fs::write(&manifest, beginning).unwrap();
+    let error = open(dir.path()).err().unwrap();
+    assert_eq!(error.trouble(), Some(crate::storage::StorageErrorKind::Damage), "{error}");
+
+    std::fs::write(&manifest, intact).unwrap();
+    assert_eq!(open(dir.path()).unwrap().read(0..u64::MAX, usize::MAX).unwrap().len(), 12);
 }
 
 #[tokio::test]
