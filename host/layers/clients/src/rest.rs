@@ -45,7 +45,7 @@ use crate::session::front::Front;
 use crate::session::trace::{TimedStage, Trace};
 use crate::session::web::{self, Listener};
 use crate::session::{
-    FrontendServices, HostRoute, HttpReply, Session, WatchAnswer, WatchClient, signpost,
+    FrontendServices, HostRoute, HttpReply, Session, Verdict, WatchAnswer, WatchClient, signpost,
 };
 
 /// The status for clients whose address is not trusted.
@@ -93,7 +93,9 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
     let mut memory = Arc::clone(&sessions.settings().memory);
     let (mut reply, events) = match sessions.refusal(peer.address) {
         // Strangers must not make the module work.
-        Some(reason) => (HttpReply::text(FORBIDDEN, &reason), None),
+        Some(reason) => {
+            (HttpReply::text(FORBIDDEN, &reason).judged(target.path(), Verdict::Refused), None)
+        }
         None => match reply(&*services, &peer, origin.as_ref(), request, &mut memory).await {
             Ok(answer) => answer,
             Err(failure) => (sessions.http_failure(target.path(), failure).await, None),
