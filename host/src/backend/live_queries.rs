@@ -12,6 +12,7 @@
 //! reasons.
 
 mod cache;
+mod intervals;
 mod readers;
 mod round;
 mod run;

@@ -1,23 +1,18 @@
-//! Finds the runs that have read a key, at a cost that does not depend on the other runs.
+//! Finds the runs that have read a key, at a cost that is logarithmic in the other runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
+use super::intervals::IntervalTree;
 use super::run::RunKey;
 use crate::types::KeyRange;
 
 /// An index from keys to the runs that have read them.
-///
-/// All keys of a range begin with some prefix, such as the number of a table and the id of a user.
-/// So the ranges are filed under that prefix, and only those under a prefix of a key can have it.
 #[derive(Default)]
 pub(super) struct ReaderIndex {
     single_keys: BTreeSet<(Bytes, RunKey)>,
-    /// The upper end of each range, by its prefix, its lower end and its run.
-    ranges: BTreeMap<(Bytes, Bytes, RunKey), Bytes>,
-    /// The number of ranges for each length of a prefix.
-    prefix_lengths: BTreeMap<usize, usize>,
+    ranges: IntervalTree<Bytes, RunKey>,
 }
 
 impl ReaderIndex {
@@ -26,9 +21,7 @@ impl ReaderIndex {
             if range.is_one_key() {
                 self.single_keys.insert((range.low.clone(), run));
             } else {
-                let prefix = prefix_of(range);
-                *self.prefix_lengths.entry(prefix.len()).or_default() += 1;
-                self.ranges.insert((prefix, range.low.clone(), run), range.high.clone());
+                self.ranges.insert(range.low.clone()..range.high.clone(), run);
             }
         }
     }
@@ -38,11 +31,7 @@ impl ReaderIndex {
             let was_known = if range.is_one_key() {
                 self.single_keys.remove(&(range.low.clone(), run))
             } else {
-                let prefix = prefix_of(range);
-                if let Some(count @ 2..) = self.prefix_lengths.remove(&prefix.len()) {
-                    self.prefix_lengths.insert(prefix.len(), count - 1);
-                }
-                self.ranges.remove(&(prefix, range.low.clone(), run)).is_some()
+                self.ranges.remove(range.low.clone(), run)
             };
             assert!(was_known, "a run is removed with the ranges with which it was inserted");
         }
@@ -53,30 +42,15 @@ impl ReaderIndex {
         let of_key =
             self.single_keys.range((key.clone(), RunKey::MIN)..=(key.clone(), RunKey::MAX));
         let mut runs: Vec<_> = of_key.map(|(_, run)| *run).collect();
-
-        for (length, _) in self.prefix_lengths.range(..=key.len()) {
-            let prefix = key.slice(..*length);
-            let first = (prefix.clone(), Bytes::new(), RunKey::MIN);
-            let begun = self.ranges.range(first..=(prefix, key.clone(), RunKey::MAX));
-            runs.extend(begun.filter(|(_, high)| key < *high).map(|((.., run), _)| *run));
-        }
+        self.ranges.find(key, &mut runs);
         runs
     }
 }
 
-/// Returns bytes with which all keys of a range begin.
-fn prefix_of(KeyRange { low, high }: &KeyRange) -> Bytes {
-    let common = low.iter().zip(high).take_while(|(low, high)| low == high).count();
-    // The keys from "ab" up to "ac" share "ab", although the two ends share only "a".
-    let ends_with_prefix = match (low.get(common), &high[common..]) {
-        (Some(low), [high]) => low.checked_add(1) == Some(*high),
-        _ => false,
-    };
-    low.slice(..common + usize::from(ends_with_prefix))
-}
-
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use rand::rngs::StdRng;
     use rand::{RngExt, SeedableRng};
 
