@@ -12,6 +12,11 @@
 //!    after that entry.
 //!
 //! If a step fails, the stream continues with the log.
+//!
+//! One request can hold thousands of entries, which a new member would apply before the second one
+//! decides. So a request that begins the log decides itself, and only its first entry goes ahead.
+//! openraft may be searching, so the report stays within that request. If the snapshot reaches
+//! further, the next stream reports the rest.
 
 use std::sync::Arc;
 
@@ -45,10 +50,18 @@ pub(super) struct Shortcut {
     pub log: Log,
     pub peers: Arc<Peers>,
     pub lease: Arc<Lease>,
-    /// The snapshot that waits for the next reply, and the vote of this leader.
-    pub chosen: Mutex<Option<(Handle, Vote)>>,
+    pub chosen: Mutex<Option<ChosenSnapshot>>,
     /// Lets the requests continue.
     pub given_up: Notify,
+}
+
+/// A snapshot that waits for the next reply.
+pub(super) struct ChosenSnapshot {
+    snapshot: Handle,
+    /// The vote of this leader.
+    vote: Vote,
+    /// The last entry of the deciding request, if only its first entry has gone ahead.
+    divided_end: Option<LogId>,
 }
 
 impl Shortcut {
@@ -57,14 +70,20 @@ impl Shortcut {
         self: Arc<Self>,
         requests: impl Stream<Item = Request> + Send + Unpin + 'static,
     ) -> impl Stream<Item = Request> + Send + Unpin + 'static {
-        let start = (self, requests, 1_u64, false);
-        let requests = stream::unfold(start, |(this, mut requests, number, waits)| async move {
+        let start = (self, requests, 1_u64, false, None::<Request>);
+        let requests = stream::unfold(start, |state| async move {
+            let (this, mut requests, number, waits, rest) = state;
             if waits {
                 this.given_up.notified().await;
             }
-            let request = requests.next().await?;
-            let waits = number == DECIDING && this.choose(&request);
-            Some((request, (this, requests, number + 1, waits)))
+            if let Some(rest) = rest {
+                return Some((rest, (this, requests, number, false, None)));
+            }
+
+            let mut request = requests.next().await?;
+            let rest = this.choose_for_new_member(&mut request);
+            let waits = rest.is_some() || (number == DECIDING && this.choose(&request));
+            Some((request, (this, requests, number + 1, waits, rest)))
         });
         Box::pin(requests)
     }
@@ -78,11 +97,19 @@ impl Shortcut {
             let (this, mut replies) = state?;
             let reply = replies.next().await?;
             let chosen = this.chosen.lock().take();
-            if let (Ok(Ok(matched)), Some((snapshot, vote))) = (&reply, chosen) {
+            if let (Ok(Ok(matched)), Some(chosen)) = (&reply, chosen) {
+                let ChosenSnapshot { snapshot, vote, divided_end } = chosen;
                 if let Some(last) = this.send(*matched, snapshot, vote).await {
-                    return Some((Ok(Ok(Some(last))), None));
+                    let reported = divided_end.map_or(last, |end| end.min(last));
+                    return Some((Ok(Ok(Some(reported))), None));
                 }
                 this.given_up.notify_one();
+
+                // openraft has made one request, and gets the reply to its second part.
+                if divided_end.is_some() {
+                    let whole_reply = replies.next().await?;
+                    return Some((whole_reply, Some((this, replies))));
+                }
             }
             Some((reply, Some((this, replies))))
         });
@@ -96,8 +123,23 @@ impl Shortcut {
         let faster =
             last.and_then(|last| self.transfer.faster_than(&self.log, self.target, Some(last)));
         let Some(snapshot) = faster else { return false };
-        *self.chosen.lock() = Some((snapshot, request.vote));
+        let vote = request.vote;
+        *self.chosen.lock() = Some(ChosenSnapshot { snapshot, vote, divided_end: None });
         true
+    }
+
+    /// Chooses a snapshot if a request begins the log, and the snapshot is faster than that log.
+    /// Leaves only the first entry in the request then, and returns a request with the others.
+    fn choose_for_new_member(&self, request: &mut Request) -> Option<Request> {
+        let (None, [first, .., last]) = (request.prev_log_id, &request.entries[..]) else {
+            return None;
+        };
+        let (prev_log_id, divided_end) = (Some(first.log_id), Some(last.log_id));
+        let snapshot = self.transfer.faster_than(&self.log, self.target, None)?;
+        *self.chosen.lock() = Some(ChosenSnapshot { snapshot, vote: request.vote, divided_end });
+
+        let entries = request.entries.split_off(1);
+        Some(Request { prev_log_id, entries, ..request.clone() })
     }
 
     /// Waits until this frontend no longer leads with `vote`, or the member has left. openraft

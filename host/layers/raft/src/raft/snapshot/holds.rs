@@ -93,9 +93,11 @@ impl Holds {
         }
     }
 
-    /// Returns whether a frontend has got a snapshot, and now gets the entries after it.
-    pub fn is_catching_up(&self, receiver: NodeId) -> bool {
-        self.0.lock().holds.get(&receiver).is_some_and(|hold| hold.stage == Stage::CatchingUp)
+    /// Returns the last entry of a frontend that has got a snapshot, and now gets the log.
+    pub fn catches_up_after(&self, receiver: NodeId) -> Option<Lsn> {
+        let state = self.0.lock();
+        let hold = state.holds.get(&receiver).filter(|hold| hold.stage == Stage::CatchingUp);
+        hold.map(|hold| hold.after)
     }
 
     pub fn note_purge(&self, upto: Lsn) {

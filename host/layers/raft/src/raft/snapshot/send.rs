@@ -35,6 +35,8 @@ const BURSTS_PER_SECOND: u64 = 20;
 const ENTRY_US: u64 = 100;
 /// Estimated number of bytes of log entries that a frontend stores and applies in a microsecond.
 const LOG_BYTES_PER_US: u64 = 16;
+/// Estimated number of bytes of the state that commands make in a microsecond, at best.
+const STATE_BYTES_PER_US: u64 = 8;
 
 type Error = StreamingError<TypeConfig>;
 type Response = SnapshotResponse<TypeConfig>;
@@ -79,13 +81,22 @@ impl Transfer {
         receiver: NodeId,
         position: Option<LogId>,
     ) -> Option<Handle> {
-        // The estimate assumes a fast link. On a slow one, each snapshot would be followed by
-        // another.
-        let newest = self.snapshots.newest().filter(|_| !self.holds.is_catching_up(receiver))?;
+        let newest = self.snapshots.newest()?;
         let (from, to) = (position.map_or(0, |id| id.index), newest.manifest().last.index);
+
+        // The estimate assumes a fast link. On a slow one, each snapshot would be followed by
+        // another. A receiver that has this very snapshot only confirms it.
+        if self.holds.catches_up_after(receiver).is_some_and(|after| after != Lsn(to)) {
+            return None;
+        }
+
         let entries = to.checked_sub(from)?;
         let bytes = log.bytes_after(Lsn(from)).saturating_sub(log.bytes_after(Lsn(to)));
-        let log_us = entries.saturating_mul(ENTRY_US).saturating_add(bytes / LOG_BYTES_PER_US);
+        let mut log_us = entries.saturating_mul(ENTRY_US).saturating_add(bytes / LOG_BYTES_PER_US);
+        // A few small entries can make many rows, and a new frontend would have to make them all.
+        if position.is_none() {
+            log_us = log_us.max(newest.manifest().size() / STATE_BYTES_PER_US);
+        }
         let snapshot_us = newest.manifest().size().saturating_mul(1_000_000) / self.rate();
         let saved = Duration::from_micros(log_us.saturating_sub(snapshot_us));
         (saved > self.overhead).then_some(newest)

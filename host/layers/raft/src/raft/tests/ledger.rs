@@ -77,6 +77,12 @@ impl Ledger {
         self.pages.lock().reply_bytes = bytes;
     }
 
+    /// Adds bytes to the state that no entry has, as a small command that makes many rows does.
+    pub fn enlarge_state(&self, bytes: usize) {
+        let row = (Bytes::from_static(&[0xff]), Some(Bytes::from(vec![0; bytes])));
+        self.state.commit(BTreeMap::from([row])).unwrap();
+    }
+
     /// Delays the installation of snapshots until the guard is dropped.
     pub async fn delay_installation(&self) -> OwnedMutexGuard<()> {
         Arc::clone(&self.installing).lock_owned().await

@@ -8,9 +8,10 @@ use crate::types::Lsn;
 
 /// Bytes of each command.
 const NOTE_BYTES: usize = 900_000;
-/// With so many commands, the log is slower than a snapshot; with a tenth of them it is not. A
-/// learner has got up to 16 of them when openraft's search for the end of its log is over.
+/// With so many commands, the log is slower than a snapshot; with a tenth of them it is not.
 const NOTES: usize = 50;
+/// A state of this size takes longer to make than to copy.
+const LARGE_STATE_BYTES: usize = 12 << 20;
 
 /// Runs large commands, and takes a snapshot on the leader. Returns the LSN of a command after it.
 async fn fill(leader: &Member, notes: usize) -> Lsn {
@@ -33,10 +34,13 @@ async fn has_installed(member: &Member, last: Lsn, notes: usize) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn new_frontends_get_a_snapshot_only_instead_of_a_long_log() {
-    for (notes, expected) in [(NOTES / 10, false), (NOTES, true)] {
+async fn new_frontends_get_a_snapshot_only_instead_of_a_long_log_or_of_much_work() {
+    // The log of one command fits into the first request.
+    let cases = [(NOTES / 10, 0, false), (NOTES, 0, true), (1, LARGE_STATE_BYTES, true)];
+    for (notes, made_bytes, expected) in cases {
         let cluster = Cluster::start(1, Profile::Wan).await;
         let leader = &cluster.members[0];
+        leader.ledger.enlarge_state(made_bytes);
         let last = fill(leader, notes).await;
 
         let learner = Member::start(2, Profile::Wan).await;
