@@ -1,6 +1,7 @@
 //! Runs the commands of the guides for authors of modules and rules, compiles their code, and
 //! compares the output with the guides.
 
+mod dry_run;
 mod large_table;
 mod meanings;
 mod versions;

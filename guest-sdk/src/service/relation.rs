@@ -1,6 +1,7 @@
 //! Relations that read only the rows which a condition on a key or an index allows.
 
 use quorate_wire::api::{Shape, StoredTable};
+use quorate_wire::layout::UNCHANGED_TAGS;
 use quorate_wire::{Codec, Column, Constraint, Relation, RelationColumn, RelationName, Value};
 
 use super::data::Types;
@@ -69,6 +70,13 @@ impl<K: Key, V: Codec> AnyTable<K, V> for IndexedTable<K, V> {
     }
 
     fn check_indexes(&self, store: &dyn ReadStore, cursor: Option<&[u8]>) -> CheckPage {
+        // An index without a tag is in no layout, so the host knows nothing of it.
+        let unchanged = store.get(UNCHANGED_TAGS).unwrap_or_default();
+        let mut tags = self.indexes.iter().map(|it| it.index_tag()).chain([Some(self.table.tag)]);
+        if tags.all(|tag| tag.is_some_and(|tag| unchanged.contains(&tag))) {
+            return CheckPage::default();
+        }
+
         self.check(store, cursor, PAGE_ROWS_MAX)
     }
 }

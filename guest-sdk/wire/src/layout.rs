@@ -14,6 +14,9 @@ use crate::{Codec, DecodeError, Reader, Writer, codec};
 /// The key in a service's store that lists the tags of its incomplete indexes. The host writes it.
 /// No table has a key that begins with 255.
 pub const INCOMPLETE_INDEXES: &[u8] = b"\xff\xffquorate:incomplete-indexes";
+/// The key that lists the tags of the tables and indexes that `check` need not compare. The host
+/// sets it only in a dry run, and never stores it.
+pub const UNCHANGED_TAGS: &[u8] = b"\xff\xffquorate:unchanged-tags";
 
 /// The tables of a service, and the ways in which it changes their rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -5,6 +5,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
+use bytes::Bytes;
+use quorate_wire::layout::UNCHANGED_TAGS;
 use quorate_wire::migration::SchemaWay;
 use quorate_wire::{Description, Severity};
 
@@ -179,7 +181,7 @@ impl Attempt<'_> {
         } else if let Some(active) = active {
             let cancel = Cancel::default();
             let call = before.read_call_of(&active, Caller::HOST, self.bounds.deadline, &cancel);
-            self.check("check before", &active.module, call)?;
+            self.check("check before", &active.module, call, Bytes::new())?;
         }
         drop((before, shadow));
         // The migrated rows need as much space as the state. What is left goes with the run.
@@ -226,7 +228,9 @@ impl Attempt<'_> {
         let has_commands = may_compare && base.first <= last.0;
         let mut shadow = if has_commands { self.follow(&base)? } else { None };
         self.replay(&mut base, shadow.as_mut(), (active.digest, last), &mut replay)?;
-        shadow.map_or(Ok(()), |shadow| self.check_tried("check after replay", &shadow).map(drop))
+        let Some(shadow) = shadow else { return Ok(()) };
+        let call = shadow.read_call(self.bounds.deadline);
+        self.check("check after replay", shadow.module(), call, Bytes::new()).map(drop)
     }
 
     /// Activates the module on a copy of `base`. Returns `None` if it is refused there.
@@ -357,7 +361,14 @@ impl Attempt<'_> {
 
     /// Runs `check` of the tested module on its copy.
     fn check_tried(&mut self, subject: &str, shadow: &Shadow) -> Result<bool, ShadowError> {
-        self.check(subject, shadow.module(), shadow.read_call(self.bounds.deadline))
+        let names = Vec::from_iter(shadow.unchanged_tables().iter().map(|it| it.name.as_str()));
+        if !names.is_empty() {
+            let names = names.join(", ");
+            self.report.info("indexes", format!("unchanged, so the {subject} may skip: {names}"));
+        }
+
+        let call = shadow.read_call(self.bounds.deadline);
+        self.check(subject, shadow.module(), call, shadow.unchanged_tags())
     }
 
     /// Runs `check` of a module, with the fuel limit of an activation. The time limit of the run
@@ -367,9 +378,14 @@ impl Attempt<'_> {
         subject: &str,
         module: &Arc<Module>,
         call: ReadCall,
+        unchanged_tags: Bytes,
     ) -> Result<bool, ShadowError> {
         let ReadCall { view, prefix, context, .. } = call;
         let (tracer, mut overlay) = (Tracer::of_calls(), Overlay::new(view));
+        if !unchanged_tags.is_empty() {
+            overlay.put([&prefix[..], UNCHANGED_TAGS].concat().into(), unchanged_tags);
+        }
+
         let run = EntryRun::new(module, module.description().limits, prefix);
         let mut run = run.traced_by(Some(tracer.clone()));
         let (mut found, mut cursor) = (0, None::<Vec<u8>>);

@@ -11,6 +11,7 @@ mod replay;
 mod results;
 mod steps;
 mod stoppable;
+mod unchanged;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -18,6 +19,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use limits::sets_fuel;
 use quorate_wire::Limits;
+use quorate_wire::layout::TableLayout;
 use quorate_wire::migration::ACCESS_REPORT;
 pub use results::{ComparedOutcome, Migrated, Written};
 use steps::{Steps, told};
@@ -59,6 +61,8 @@ pub struct Shadow {
     registry: Registry,
     position: Position,
     cluster: ClusterId,
+    /// The tables that the check may leave out.
+    unchanged_tables: Vec<TableLayout>,
     /// The limits that the module would get today, which may be above those of the copy.
     pub(crate) present_limits: Option<Limits>,
 }
@@ -137,6 +141,7 @@ impl Shadow {
             registry,
             position,
             cluster,
+            unchanged_tables: Vec::new(),
             present_limits: None,
         })
     }
@@ -162,6 +167,8 @@ impl Shadow {
     /// Fails if an activation would be refused, if the migration stops, or if `goes_on` returned
     /// false.
     pub fn activate(&mut self, goes_on: &ShouldContinue) -> Result<Option<Migrated>, ShadowEnd> {
+        self.find_unchanged_tables().map_err(Fault::from)?;
+
         let description = Arc::clone(&self.target.description);
         let from = self.registry.schemas.get(&description.name).copied();
         let (mut steps, mut written) = (Steps::default(), Written::default());
@@ -360,6 +367,7 @@ impl Shadow {
         if ended.is_ok() {
             let writes = overlay.into_writes();
             written.add(self.written(&writes)?);
+            self.note_changed_keys(writes.keys());
             self.state.commit(writes)?;
         }
         Ok(ended)

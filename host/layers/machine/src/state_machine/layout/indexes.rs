@@ -67,6 +67,12 @@ impl Reviewer<'_> {
         Ok(kept)
     }
 
+    /// Returns whether all indexes of a table are current, and none has a function of the author.
+    pub(super) fn keeps_column_indexes(&self, old: &RecordedTable, table: &TableLayout) -> bool {
+        let is_kept = |it: &IndexLayout| it.source.is_none() && self.is_current(old, table, it);
+        !old.is_assumed && table.indexes.iter().all(is_kept)
+    }
+
     /// Weighs one index, and notes if it must be built.
     fn index(
         &mut self,

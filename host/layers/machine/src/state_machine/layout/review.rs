@@ -90,6 +90,8 @@ pub struct Review {
     pub next: Option<Record>,
     /// The tags of the tables about which the changes say everything.
     pub checked: BTreeSet<u8>,
+    /// The tags of the tables whose rows and index keys the version reads as the last one did.
+    pub unchanged: BTreeSet<u8>,
     /// The tags of the tables that the activation converts.
     pub converted: BTreeSet<u8>,
     /// True if the host converts these tables into a copy, before the version becomes active.
@@ -242,6 +244,7 @@ impl<'a> Reviewer<'a> {
     }
 
     fn table(&mut self, table: &'a TableLayout) -> Result<(), ViewError> {
+        let earlier_changes = self.review.changes.len();
         let recorded = self.record.table(table.tag);
         let is_empty = !self.has_keys(table.tag)?;
         let is_migrated = self.circumstances.is_migrated;
@@ -290,6 +293,12 @@ impl<'a> Reviewer<'a> {
 
         let is_converted = is_rewritten || !conversions.is_empty();
         let indexes = self.indexes(table, recorded, is_converted)?;
+        if self.review.changes.len() == earlier_changes
+            && old.is_some_and(|old| self.keeps_column_indexes(old, table))
+        {
+            self.review.unchanged.insert(table.tag);
+        }
+
         let first = match recorded {
             Some(recorded) if !is_fresh => &recorded.layout,
             _ => table,
