@@ -72,8 +72,10 @@ fn a_dry_run_reads_only_the_tables_that_a_version_changes() {
 
     // From now on, each run that reads a row of the table has a finding.
     client.ok("SET module = 'bank'; CALL forget()");
-    let unchanged = check(1, 0);
-    assert!(!unchanged.contains(LACKING) && unchanged.contains("accounts"), "{unchanged}");
+    for limit in [0, 100] {
+        let unchanged = check(1, limit);
+        assert!(!unchanged.contains(LACKING) && unchanged.contains("accounts"), "{unchanged}");
+    }
     assert!(check(0, 0).contains(LACKING), "the active version is checked in full");
     assert!(check(3, 0).contains(LACKING), "a table with a new index is checked in full");
 }

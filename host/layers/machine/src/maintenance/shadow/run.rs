@@ -18,6 +18,7 @@ use crate::maintenance::shadow::report::{RemarkLevel, Report};
 use crate::maintenance::shadow::{Bounds, Parts, ShadowError, ShadowOptions};
 use crate::state_machine::{
     Active, DIGESTS_KEPT, Machine, MachineView, Noticed, Shadow, ShadowEnd, ShouldContinue,
+    WriteWatch,
 };
 use crate::storage::log::READ_BYTES_MAX;
 use crate::storage::{Log, RocksState, StateStore};
@@ -228,9 +229,7 @@ impl Attempt<'_> {
         let has_commands = may_compare && base.first <= last.0;
         let mut shadow = if has_commands { self.follow(&base)? } else { None };
         self.replay(&mut base, shadow.as_mut(), (active.digest, last), &mut replay)?;
-        let Some(shadow) = shadow else { return Ok(()) };
-        let call = shadow.read_call(self.bounds.deadline);
-        self.check("check after replay", shadow.module(), call, Bytes::new()).map(drop)
+        shadow.map_or(Ok(()), |shadow| self.check_tried("check after replay", &shadow).map(drop))
     }
 
     /// Activates the module on a copy of `base`. Returns `None` if it is refused there.
@@ -326,15 +325,18 @@ impl Attempt<'_> {
         let first = base.first;
         let (mut old, mut new, mut entries) = (Gauge::of(active), Gauge::new(), 0);
         let mut judgement = OutcomeChecks::default();
+        let name = shadow.as_ref().map(|shadow| shadow.module().description().name.as_str());
+        let active_writes = name.map(|name| WriteWatch::begin(&base.machine, name));
         replay.each_run(first..last.0 + 1, |replay, run| {
             self.bounds.check()?;
             let replies =
                 base.applier.apply_observed(run, &mut old).map_err(MaintenanceError::Apply)?;
             replay.compare_digests(&base.machine, run)?;
             entries += run.len() as u64;
-            if let Some(shadow) = &mut shadow {
+            if let (Some(shadow), Some(active_writes)) = (&mut shadow, &active_writes) {
                 let tried = shadow.apply(run, &replies, &mut new).map_err(|end| self.ended(end))?;
                 judgement.add(&tried, &new.take_ended());
+                shadow.compare_writes(active_writes)?;
             }
             Ok(())
         })?;

@@ -63,6 +63,8 @@ pub struct Shadow {
     cluster: ClusterId,
     /// The tables that the check may leave out.
     unchanged_tables: Vec<TableLayout>,
+    /// The keys that replayed commands have written since the last comparison.
+    replayed_keys: Vec<Bytes>,
     /// The limits that the module would get today, which may be above those of the copy.
     pub(crate) present_limits: Option<Limits>,
 }
@@ -142,6 +144,7 @@ impl Shadow {
             position,
             cluster,
             unchanged_tables: Vec::new(),
+            replayed_keys: Vec::new(),
             present_limits: None,
         })
     }

@@ -41,7 +41,9 @@ impl Shadow {
         for (entry, reply) in entries.iter().zip(replies) {
             all.extend(self.replay_entry(entry, reply, &mut overlay, observer)?);
         }
-        self.state.commit(overlay.into_writes())?;
+        let writes = overlay.into_writes();
+        self.replayed_keys.extend(writes.keys().cloned());
+        self.state.commit(writes)?;
         Ok(all)
     }
 

@@ -6,17 +6,20 @@
 //!
 //! - The review has found no change of the layout, and no encoding by hand. All indexes are
 //!   complete, and consist of columns. A function of the author can change in an equal layout.
-//! - The tested version has changed no key of the table or of its indexes on the copy.
+//! - The activation has written no key of the table or of its indexes.
+//! - Each such key that either version has written in the replay has the same value with both.
 //!
 //! A dry run of the active version leaves nothing out, and so finds faults that the rows have
 //! already. The author's own check always runs.
 
+use std::collections::BTreeSet;
 use std::iter::once;
 
 use bytes::Bytes;
 use quorate_wire::layout::TableLayout;
 
 use super::Shadow;
+use crate::state_machine::WriteWatch;
 use crate::types::ViewError;
 use crate::wasm::Overlay;
 
@@ -48,6 +51,28 @@ impl Shadow {
         for tag in keys.filter_map(|key| key.strip_prefix(&space[..])?.first().copied()) {
             self.unchanged_tables.retain(|table| tags_of(table).all(|own| own != tag));
         }
+    }
+
+    /// Compares the keys that the last entries have written here, or on the active version's copy,
+    /// which `active` watches. Both copies must have applied these entries.
+    pub(crate) fn compare_writes(&mut self, active: &WriteWatch) -> Result<(), ViewError> {
+        let own_keys = std::mem::take(&mut self.replayed_keys);
+        let (active_view, Some(active_keys)) = active.take() else {
+            self.unchanged_tables.clear();
+            return Ok(());
+        };
+        if self.unchanged_tables.is_empty() {
+            return Ok(());
+        }
+
+        let (own_view, mut differing) = (self.state.view(), Vec::new());
+        for key in BTreeSet::from_iter(own_keys.iter().chain(&active_keys)) {
+            if own_view.get(key)? != active_view.store().get(key)? {
+                differing.push(key);
+            }
+        }
+        self.note_changed_keys(differing.into_iter());
+        Ok(())
     }
 
     /// Returns the value of [`UNCHANGED_TAGS`](quorate_wire::layout::UNCHANGED_TAGS).
