@@ -136,6 +136,22 @@ tests:
           - {labels: '{alertname="QuorateClocks",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateTimeAhead",job="fe"}', value: 1}
           - {labels: '{alertname="QuorateDeletionPaused",job="fe"}', value: 1}
+  - name: jobs stay late or keep failing, unlike those of a short burst
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_ready{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_job_delay_seconds{job="fe",instance="a",module="shop"}', values: 0+30x60}
+      - {series: 'quorate_job_delay_seconds{job="fe",instance="a",module="mail"}', values: 0x38 90x2 0x20}
+      - {series: 'quorate_job_failures{job="fe",instance="a",module="shop"}', values: 4x60}
+      - {series: 'quorate_job_failures{job="fe",instance="a",module="mail"}', values: 11x60}
+      - {series: 'quorate_job_failures{job="fe",instance="b",module="mail"}', values: 0x60}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateJobsLate",job="fe",module="shop"}', value: 1}
+          - {labels: '{alertname="QuorateJobFailing",job="fe",module="mail"}', value: 1}
   - name: a machine runs out of resources
     interval: 1m
     input_series:

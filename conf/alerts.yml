@@ -166,6 +166,21 @@ groups:
           summary: The time of {{ $labels.job }} has leapt, so nothing is deleted by age for a day
           action: If the clocks are right, run ALTER SYSTEM CONFIRM CLOCK. If not, set them today.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratedeletionpaused
+      - alert: QuorateJobsLate
+        expr: max by (cluster, namespace, job, module) (quorate_job_delay_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The jobs of module {{ $labels.module }} are {{ $value | humanizeDuration }} late
+          action: If the delay grows, let the module add fewer or cheaper jobs.
+          runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratejobslate
+      - alert: QuorateJobFailing
+        expr: max by (cluster, namespace, job, module) (quorate_job_failures) >= 10
+        labels: {severity: warning}
+        annotations:
+          summary: A job of module {{ $labels.module }} has failed {{ $value }} times in a row
+          action: SELECT * FROM quorate.jobs shows its error.
+          runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratejobfailing
       - alert: QuorateUpgradeUnfinished
         expr: >-
           count by (cluster, namespace, job)

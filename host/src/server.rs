@@ -21,6 +21,7 @@ mod flush;
 mod handover;
 mod heal;
 mod identity;
+mod job_metrics;
 mod listeners;
 mod local;
 mod mounts;

@@ -59,6 +59,7 @@ mod grpc_calls;
 mod hot_swap;
 mod identity;
 mod initial_members;
+mod jobs;
 mod join_token;
 mod joining;
 mod lake;

@@ -150,12 +150,12 @@ impl Frontend {
     }
 
     fn is_healthy_voter(&self) -> bool {
-        // The leader reports the cluster's time, which is no fault of its own. A slow disk
-        // still votes, and stores entries unless it lags. A failed module stops neither, nor does
-        // a mistake in a file that only the next start reads.
-        use Kind::{CannotRestart, ModuleFailed, SlowDisk, TimeAhead};
+        // The leader reports the cluster's time and jobs, which are no fault of its own. A slow
+        // disk still votes, and stores entries unless it lags. A failed module stops neither, nor
+        // does a mistake in a file that only the next start reads.
+        use Kind::{CannotRestart, JobsLate, ModuleFailed, SlowDisk, TimeAhead};
         let is_own = |it: &FrontendProblem| {
-            !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed | CannotRestart)
+            !matches!(it.kind, TimeAhead | JobsLate | SlowDisk | ModuleFailed | CannotRestart)
         };
         self.votes && self.trouble_of(is_own).is_none()
     }
@@ -394,6 +394,14 @@ mod tests {
         view.frontends[2].reported = vec![Kind::CannotRestart.of("fe.conf:3: a wrong line")];
         assert_eq!(state(&view), State::Degraded);
         assert!(may_stop(&view, &["fe1"]) && !may_stop(&view, &["fe2"]));
+    }
+
+    #[test]
+    fn late_jobs_degrade_the_cluster_but_hold_up_no_restart() {
+        let mut view = cluster(3);
+        view.frontends[0].reported = vec![Kind::JobsLate.of("the jobs are 70 s late")];
+        assert_eq!(state(&view), State::Degraded);
+        assert!(may_stop(&view, &["fe0"]) && may_stop(&view, &["fe1"]));
     }
 
     #[test]

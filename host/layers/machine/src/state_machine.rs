@@ -97,7 +97,7 @@ use digest_barriers::DigestBarriers;
 pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
 pub use gate::Blocked;
 pub use idempotency::{KeptAnswer, UsedKey};
-pub use jobs::Job;
+pub use jobs::{Job, JobBacklog};
 pub use keys::{is_secret as is_secret_key, name as key_name};
 pub use layout::{RowChange, Weight};
 pub use mark::read_mark;

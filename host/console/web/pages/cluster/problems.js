@@ -37,6 +37,8 @@ const CURES = {
   moved: ["warn", ""],
   catching_up: ["warn", "Wait. If the distance does not shrink, its disk or network is too slow."],
   clock_differs: ["warn", ""],
+  jobs_late: ["warn", ""],
+  job_failing: ["warn", ""],
   unknown: ["warn", SEE_LOG],
   http_port_differs: ["info", "Use the same http_port on all frontends."],
   shared_machine: ["info", "One failure stops both. Give each frontend a machine of its own."],

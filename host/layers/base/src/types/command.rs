@@ -291,6 +291,11 @@ codec!(enum HostCommand {
 });
 
 impl HostCommand {
+    /// Returns whether the command runs a job, of the default module or of one beside it.
+    pub fn runs_job(&self) -> bool {
+        matches!(self, Self::RunJob(_) | Self::Beside { command: PlaceCommand::RunJob(_), .. })
+    }
+
     /// Checks that the command exists at the level in force. A frontend of an older release stops
     /// applying at a command that it does not know, so nobody may propose it earlier.
     ///

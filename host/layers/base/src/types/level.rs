@@ -128,6 +128,8 @@ pub enum Feature {
     JobsWaitAfterLeap,
     /// A command that finds its entry full is left for a later one, and its rows have a limit.
     BoundedEntries,
+    /// Jobs that follow each other in an entry share an instance, and none overtakes another.
+    JobSeries,
     /// One command replaces a frontend that has lost its log.
     Replacements,
     /// A deactivation may name its version, and another active version is a conflict.
@@ -164,6 +166,7 @@ impl Feature {
             | Self::NarrowPrivileges
             | Self::KeyHorizons
             | Self::BoundedEntries
+            | Self::JobSeries
             | Self::Replacements
             | Self::VersionConflicts
             | Self::CallOrder

@@ -69,6 +69,10 @@ pub enum FrontendProblemKind {
     ForeignHelper,
     /// It runs, but its settings or certificates have changed so that it could not start again.
     CannotRestart,
+    /// The jobs of a module run long after their due times.
+    JobsLate,
+    /// A job of a module has failed several times in a row.
+    JobFailing,
     /// A kind of a later release, or a problem without a kind of its own.
     // Serde needs it last.
     #[serde(other)]
@@ -90,6 +94,7 @@ impl FrontendProblemKind {
                 | Self::DeletionPaused
                 | Self::SlowLink
                 | Self::StoreFailed
+                | Self::JobFailing
         )
     }
 }

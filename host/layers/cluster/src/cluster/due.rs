@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use crate::cluster::Cluster;
 use crate::cluster::changes::Changes;
@@ -19,12 +20,10 @@ const CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause between a change of the state and the next reading. Also the pause before a failed command
 /// is proposed again.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
-/// Pause after a command, as a multiple of the time that the command took. During the pause, only
-/// commands of clients run. Stepped work thus takes at most a quarter of the time, which leaves
-/// processors free for the compactions that it causes.
+/// Pause after a command while clients have commands too, as a multiple of the time of applying.
+/// Jobs and steps thus leave three quarters of the thread `apply` to clients.
 const REST: u32 = 3;
-/// Longest such pause. A command also takes long if it waits for a majority, which costs no
-/// processor time.
+/// Longest such pause.
 const REST_MAX: Duration = Duration::from_secs(1);
 
 /// A command, and the time from which the leader may propose it.
@@ -51,7 +50,7 @@ pub(in crate::cluster) async fn propose_in_places(
         let waiting = view.places().filter_map(|(at, place)| {
             let (name, (command, mut at_us)) = (at?, next(place)?);
             if matches!(command, PlaceCommand::RunJob(_))
-                && let Some(pause) = cluster.job_pause(name)
+                && let Some(pause) = cluster.job_pause(name, now_us(cluster, view))
             {
                 let pause_us = u64::try_from(pause.as_micros()).unwrap_or(u64::MAX);
                 at_us = at_us.max(now_us(cluster, view).saturating_add(pause_us));
@@ -95,8 +94,9 @@ impl Turns {
     }
 }
 
-/// Proposes the commands that `next` returns, one at a time, while this frontend leads. Calls
-/// `applied` with the state after each command that succeeded. Never returns.
+/// Proposes the commands that `next` returns while this frontend leads: one at a time, except that
+/// a job takes further due jobs along. Calls `applied` with the state after each success. Never
+/// returns.
 pub(in crate::cluster) async fn propose_due(
     cluster: &Cluster,
     next: impl Fn(&MachineView) -> Option<Due>,
@@ -116,13 +116,20 @@ pub(in crate::cluster) async fn propose_due(
             // Steps take room on the disk, also those that remove rows.
             Some(_) if proposer.removal_pause().is_none() => CLOCK_INTERVAL,
             Some((command, Duration::ZERO)) => {
-                let began = Instant::now();
-                match cluster.propose(command).await {
+                let began_us = now_us(cluster, &cluster.machine().view());
+                let commands = cluster.with_further_jobs(command, began_us).await;
+                let applying_before = proposer.stages().apply.counts().sum;
+                let proposals = commands.into_iter().map(|command| cluster.propose(command));
+                match try_join_all(proposals).await {
                     Ok(_) => {
-                        applied(&cluster.machine().view());
+                        let view = cluster.machine().view();
+                        applied(&view);
+                        let sum = proposer.stages().apply.counts().sum;
+                        let work = cluster.machine().contested_work();
+                        let has_clients = work.has_recent_command(now_us(cluster, &view));
                         match proposer.is_full() {
                             true => REST_MAX.max(proposer.removal_pause().unwrap_or_default()),
-                            false => rest_after(began.elapsed()),
+                            false => rest_after(sum.saturating_sub(applying_before), has_clients),
                         }
                     }
                     Err(failure) => {
@@ -139,12 +146,16 @@ pub(in crate::cluster) async fn propose_due(
                 LOOK_INTERVAL
             }
         };
-        sleep(pause).await;
+
+        // Even an empty sleep lasts until the timer's next millisecond.
+        if !pause.is_zero() {
+            sleep(pause).await;
+        }
     }
 }
 
-fn rest_after(step: Duration) -> Duration {
-    REST_MAX.min(step * REST)
+fn rest_after(applying: Duration, has_clients: bool) -> Duration {
+    if has_clients { REST_MAX.min(applying * REST) } else { Duration::ZERO }
 }
 
 /// Returns the next command and the time until it is due. Returns `None` if there is no command, or
@@ -185,8 +196,10 @@ mod tests {
     }
 
     #[test]
-    fn a_step_that_has_waited_for_a_majority_is_followed_by_a_short_rest() {
-        let rests = [10, 60_000].map(|ms| rest_after(Duration::from_millis(ms)).as_millis());
-        assert_eq!(rests, [30, 1000]);
+    fn a_step_is_followed_by_a_short_rest_and_only_beside_clients() {
+        let rests = [(10, true), (60_000, true), (10, false)].map(|(ms, has_clients)| {
+            rest_after(Duration::from_millis(ms), has_clients).as_millis()
+        });
+        assert_eq!(rests, [30, 1000, 0]);
     }
 }

@@ -1,19 +1,21 @@
-//! Jobs of modules: work that a module does later, in separate entries.
+//! Jobs of modules: work that a module does later, in separate commands.
 //!
 //! Each job has two rows: one sorts by due time, the other is found by the job's key. Both belong
 //! to the name of the module, as its store does. Another version of the module therefore runs them
 //! too, and the jobs of an inactive module wait until it is active again. The leader proposes a
-//! command for the first job that is due (`cluster::jobs`). The command removes the job and calls
-//! the module.
+//! command for each job that is due (`cluster::modules::jobs`). The command removes the job and
+//! calls the module.
 //!
 //! During a pause, a job is *parked* if only the leap has made it due, or if it says that it would
 //! delete by age: its first row moves aside, with its due time, until a [`review`] brings it back.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use quorate_wire::{Codec, codec};
 
-use super::keys;
-use super::rows;
+use super::place::Active;
+use super::{MachineView, keys, rows};
 use crate::types::timekeeping::{JobReview, Pause};
 use crate::types::{JobId, Lsn, Range, Scan, View, ViewError};
 use crate::wasm::{JobChange, Overlay};
@@ -22,6 +24,9 @@ use crate::wasm::{JobChange, Overlay};
 const RETRY_PAUSE_US: u64 = 1_000_000;
 /// Longest such pause: one hour.
 const RETRY_PAUSE_MAX_US: u64 = 3600 * RETRY_PAUSE_US;
+
+/// The number of failed runs in a row from which monitoring reports a job.
+pub const FAILING_RUNS: u32 = 3;
 
 /// Maximum number of jobs in one step of a review.
 const REVIEW_JOBS_MAX: usize = 1024;
@@ -202,4 +207,65 @@ pub fn list_parked(view: &dyn View, module: &str, rows_max: usize) -> Result<Vec
         }
     }
     Ok(parked)
+}
+
+/// The state of an active module's jobs, for monitoring.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JobBacklog {
+    /// The name of the module.
+    pub module: String,
+    /// The time for which the first job has been due, by the time of the log. So a frontend that
+    /// lags does not take the jobs for late.
+    pub delay: Duration,
+    /// The failed runs in a row of a job that keeps failing, or 0 if none is known.
+    pub failures: u32,
+}
+
+impl MachineView {
+    /// Returns the ids of the first `rows_max` jobs in a place that are due at `now_us`, in their
+    /// order. Blocks.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn due_jobs(
+        &self,
+        place: Option<&str>,
+        now_us: u64,
+        rows_max: usize,
+    ) -> Result<Vec<JobId>, ViewError> {
+        let place = self.place(place);
+        let (Some(active), Some(first)) = (&place.active, &place.first_job) else {
+            return Ok(Vec::new());
+        };
+
+        // Before the first job lie the deleted rows of all that have run, which are slow to pass.
+        let low = keys::job(active.name(), first);
+        let range =
+            Range { low: &low, high: &keys::end(&keys::jobs(active.name())), reverse: false };
+        let mut due = Vec::new();
+        for (key, row) in &self.store().scan(range, rows_max, usize::MAX)?.pairs {
+            let job: Job = rows::unpack(key, row)?;
+            if job.id.due_us <= now_us {
+                due.push(job.id);
+            }
+        }
+        Ok(due)
+    }
+
+    /// Returns the backlog of each active module, the default one first.
+    pub fn job_backlogs(&self) -> Vec<JobBacklog> {
+        let backlog = |active: &Active| {
+            let place = self.place(active.place());
+            let due_us = place.first_job.as_ref().map_or(u64::MAX, |first| first.due_us);
+            let failing = place.failing_job.as_ref().and_then(|id| {
+                rows::find::<Job>(self.store(), &keys::job(active.name(), id)).ok().flatten()
+            });
+            JobBacklog {
+                module: active.name().to_owned(),
+                delay: Duration::from_micros(self.time_us().saturating_sub(due_us)),
+                failures: failing.map_or(0, |job| job.failures),
+            }
+        };
+        self.active_modules().map(backlog).collect()
+    }
 }

@@ -31,8 +31,14 @@ pub const BESIDE_ENTRY_FUEL_MAX: u64 = ENTRY_COMMANDS * BESIDE_FUEL_MAX;
 /// The number of commands with all their fuel that fit into that maximum.
 const ENTRY_COMMANDS: u64 = 100;
 
-static VACANT: Place =
-    Place { active: None, migration: None, paused: None, scheduled: None, first_job: None };
+static VACANT: Place = Place {
+    active: None,
+    migration: None,
+    paused: None,
+    scheduled: None,
+    first_job: None,
+    failing_job: None,
+};
 
 /// The module that is active in one place, and the work that waits for it.
 #[derive(Clone, Default)]
@@ -47,6 +53,9 @@ pub struct Place {
     pub scheduled: Option<Scheduled>,
     /// The id of the active module's job that is due first.
     pub first_job: Option<JobId>,
+    /// The id of the last job that has failed again and again, which may be gone since. It is not
+    /// stored, so only monitoring may read it.
+    pub failing_job: Option<JobId>,
 }
 
 /// An active module.

@@ -1,5 +1,5 @@
-//! Counts the work that this frontend does for the commands and jobs of each module beside
-//! the default one, and for the commands of each user of the default one.
+//! Counts the work that this frontend does for the jobs of each module, for the commands of each
+//! module beside the default one, and for the commands of each user of the default one.
 //!
 //! Applying only writes to this memory, and a restart empties it. The layers above the log read it
 //! to decide when they propose. Work is counted in units of fuel, so it depends on no clock.

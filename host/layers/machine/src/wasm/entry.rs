@@ -148,6 +148,11 @@ impl EntryRun {
         self
     }
 
+    /// Takes over the instance of an earlier run of the same entry, module and limits.
+    pub(crate) fn inherit_instance(&mut self, earlier: Self) {
+        self.live = earlier.live;
+    }
+
     /// Frees the instance. The next command gets a new one; the limits of the entry go on.
     pub fn drop_instance(&mut self) {
         self.live = None;

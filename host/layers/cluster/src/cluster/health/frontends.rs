@@ -92,7 +92,10 @@ impl Health {
             full.text.extend(self.disk_remark(one.node));
         }
         problems.extend(one.pace().problems());
-        problems.extend(self.cluster().time_problem().filter(|_| leads));
+        if leads {
+            problems.extend(self.cluster().time_problem());
+            problems.extend(self.cluster().job_problems());
+        }
         vec![
             text(&frontend.name()),
             text(&frontend.host),

@@ -151,12 +151,16 @@ impl Cluster {
         })
     }
 
-    /// Returns how long the next job of a module beside must wait, if it must. Jobs are proposed
-    /// one at a time.
-    pub(in crate::cluster) fn job_pause(&self, module: &str) -> Option<Duration> {
+    /// Returns how long the next job of a module beside must wait, if it must. A module that is
+    /// alone runs up no debt.
+    pub(in crate::cluster) fn job_pause(&self, module: &str, now_us: u64) -> Option<Duration> {
         let share = self.share(module);
         let mut budget = share.jobs.lock();
-        budget.pause(self.machine().spent(module, WorkKind::Job).total)
+        let total = self.machine().spent(module, WorkKind::Job).total;
+        if !self.machine().contested_work().has_company(module, now_us) {
+            *budget = Budget::new(JOB_RATE, total);
+        }
+        budget.pause(total)
     }
 
     fn share(&self, module: &str) -> Arc<Share> {

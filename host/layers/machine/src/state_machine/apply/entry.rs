@@ -9,6 +9,7 @@ use quorate_wire::{Codec, DecodeError, Limits};
 use super::Run;
 use super::calls::CallIndexes;
 use super::host::{Host, outcome};
+use super::jobs::JobSeries;
 use super::observer::CommandResult;
 use super::room::held_bytes;
 use crate::state_machine::digest_barriers::DigestBarrier;
@@ -22,8 +23,8 @@ use crate::types::abort::{Abort, CommandPosition};
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
     Action, BatchCommand, BatchHeader, BatchReply, BatchResults, Caller, Command, Entry,
-    EntryPayload, HostCommand, IdempotencyKey, KeyedCommand, LogId, Lsn, ModuleDigest, NodeId,
-    Outcome, PlaceCommand, RaftType, Rejection, StoredMembership,
+    EntryPayload, Feature, HostCommand, IdempotencyKey, KeyedCommand, LogId, Lsn, ModuleDigest,
+    NodeId, Outcome, PlaceCommand, RaftType, Rejection, StoredMembership,
 };
 use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tracer};
 
@@ -34,6 +35,8 @@ pub(super) struct Guest {
     pub default: Option<EntryRun>,
     /// Only the run that was used last has an instance, which bounds the memory of an entry.
     pub beside: BTreeMap<ModuleDigest, EntryRun>,
+    /// The jobs since the last command that was no job.
+    jobs: JobSeries,
 }
 
 /// The LSN of the latest activation in a place, and whether all rows have that module's schema.
@@ -245,6 +248,9 @@ impl Run<'_> {
         let is_aborted = self.abort_of(index).is_some();
         let is_converting = self.registry.places().any(|(_, place)| place.conversion().is_some());
         let followed = is_converting.then(|| context.clone());
+        if !matches!(action, Action::Host(command) if command.runs_job()) {
+            guest.jobs = JobSeries::default();
+        }
         let ended = match action {
             Action::Host(command) if is_aborted => {
                 self.as_host(leader, &context).give_up(command.clone())?;
@@ -252,8 +258,10 @@ impl Run<'_> {
             }
             Action::Host(command) => {
                 // This command may activate another module.
-                *guest = Guest::default();
-                self.host(leader, &self.call_indexes.shifted(context), command.clone())?
+                guest.default = None;
+                guest.beside.clear();
+                let context = self.call_indexes.shifted(context);
+                self.host(leader, &context, command.clone(), &mut guest.jobs)?
             }
             Action::Clock(_) => unreachable!("observers learn of the clock in another way"),
             _ if is_aborted => Ended::aborted(),
@@ -379,12 +387,14 @@ impl Run<'_> {
         leader: NodeId,
         context: &EntryContext,
         command: HostCommand,
+        jobs: &mut JobSeries,
     ) -> Result<Ended, Fault> {
+        let series = if self.registry.level.has(Feature::JobSeries) { Some(jobs) } else { None };
         let (calls, time_before_us) = (Tracer::of_calls(), self.time_before_us);
         let recovers = matches!(command, HostCommand::Recover { .. });
         let mut host = self.as_host(leader, context);
         host.tracer.get_or_insert_with(|| calls.clone());
-        let outcome = host.run(command)?;
+        let outcome = host.run(command, series)?;
         if recovers && matches!(outcome, Outcome::Applied(_)) {
             host.pause_after_gap(time_before_us);
         }

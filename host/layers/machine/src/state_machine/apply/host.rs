@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use quorate_wire::{Codec, ErrorCode, Failure, Reply, errors};
 
+use super::jobs::JobSeries;
 use crate::state_machine::keys;
 use crate::state_machine::modules::Modules;
 use crate::state_machine::place::Place;
@@ -38,16 +39,24 @@ pub enum Halt {
 }
 
 impl Host<'_> {
-    /// Runs a command, if its caller may do so.
-    pub fn run(&mut self, command: HostCommand) -> Result<Outcome, Fault> {
+    /// Runs a command, if its caller may do so. A job continues `series`, if there is one.
+    pub fn run(
+        &mut self,
+        command: HostCommand,
+        series: Option<&mut JobSeries>,
+    ) -> Result<Outcome, Fault> {
         let exists = command.check_level(self.registry.level);
         if let Err(refused) = exists.and_then(|()| self.check_caller(&command)) {
             return Ok(Outcome::Refused(refused));
         }
-        self.carry(command)
+        self.carry(command, series)
     }
 
-    fn carry(&mut self, command: HostCommand) -> Result<Outcome, Fault> {
+    fn carry(
+        &mut self,
+        command: HostCommand,
+        series: Option<&mut JobSeries>,
+    ) -> Result<Outcome, Fault> {
         let ended = match command {
             HostCommand::Found { cluster, generation, frontend } => {
                 self.found(cluster, generation, frontend)
@@ -73,7 +82,7 @@ impl Host<'_> {
             }
             HostCommand::ModuleCommand(lifecycle) => return self.lifecycle(lifecycle),
             HostCommand::MigrateStep { since, step } => return self.migrate_step(since, step),
-            HostCommand::RunJob(id) => return self.run_job(&id),
+            HostCommand::RunJob(id) => return self.run_job(&id, series),
             HostCommand::Account(command) => self.change_accounts(command),
             HostCommand::MarkShipped { digest, release } => self.mark_shipped(digest, release),
             // The name becomes part of keys, so it must be one that an installation has checked.
@@ -82,7 +91,7 @@ impl Host<'_> {
             }
             HostCommand::Beside { name, command } => {
                 self.beside = Some(name);
-                return self.carry(command.at(None));
+                return self.carry(command.at(None), series);
             }
         };
         outcome(ended)

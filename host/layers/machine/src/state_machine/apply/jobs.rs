@@ -11,18 +11,57 @@ use crate::state_machine::registry::Registry;
 use crate::state_machine::work::WorkKind;
 use crate::types::timekeeping::Pause;
 use crate::types::{Caller, Feature, JobId, Lsn, Outcome, Range};
-use crate::wasm::{Effects, EntryContext, Fault, JobChange, Overlay};
+use crate::wasm::{Effects, EntryContext, EntryRun, Fault, JobChange, Overlay};
+
+/// The fuel after which a series passes over its further jobs: about ten milliseconds, for which
+/// the commands of clients wait. This number changes outcomes, so it belongs to level 10.
+const SERIES_FUEL_MAX: u64 = 20_000_000;
+
+/// Jobs of one module that follow each other in an entry. They share an instance, as commands do,
+/// but each has its own limits.
+#[derive(Default)]
+pub struct JobSeries {
+    last_run: Option<EntryRun>,
+    fuel: u64,
+}
+
+impl JobSeries {
+    /// Returns whether a job may run now. Otherwise the leader proposes it again.
+    fn admits(&mut self, active: &Active, id: &JobId, overlay: &Overlay) -> Result<bool, Fault> {
+        if !self.last_run.as_ref().is_some_and(|run| run.is_of(&active.module)) {
+            *self = Self::default();
+        }
+
+        // Jobs that were proposed together can reach the log in another order, after an election.
+        let scan = |range: Range<'_>, rows| overlay.scan(range, rows, usize::MAX);
+        Ok(self.fuel < SERIES_FUEL_MAX && jobs::first(active.name(), scan)?.as_ref() == Some(id))
+    }
+}
 
 impl Host<'_> {
     /// Runs a job if it still exists and is due. If the job fails, its writes are dropped, and it
     /// is put again with a later due time.
-    pub fn run_job(&mut self, id: &JobId) -> Result<Outcome, Fault> {
+    pub fn run_job(
+        &mut self,
+        id: &JobId,
+        series: Option<&mut JobSeries>,
+    ) -> Result<Outcome, Fault> {
         let Some(active) = self.place().active.clone() else { return outcome(Ok(0)) };
         let description = active.module.description();
         let (lsn, now_us) = (self.context.lsn, self.context.time_us);
         if now_us < id.due_us {
             return outcome(Ok(0));
         }
+        let mut alone = JobSeries::default();
+        let series = match series {
+            Some(series) => {
+                if !series.admits(&active, id, self.overlay)? {
+                    return outcome(Ok(0));
+                }
+                series
+            }
+            None => &mut alone,
+        };
         let Some(job) = jobs::take(self.overlay, &description.name, id)? else {
             return outcome(Ok(0));
         };
@@ -36,16 +75,21 @@ impl Host<'_> {
 
         let limits = self.registry.limits_of(&active);
         let mut run = command_run(&active.module, active.place(), limits, self.tracer.clone());
+        if let Some(earlier) = series.last_run.take() {
+            run.inherit_instance(earlier);
+        }
         let context =
             EntryContext { caller: Caller::HOST, schema: active.schema, ..self.context.clone() };
         let fuel = run.fuel_left();
         let ended = run.run_job(self.overlay, context, &id.key, &job.payload)?;
-        if let Some(name) = active.place() {
-            let bytes = self.overlay.written_bytes() + ended.as_ref().map_or(0, Effects::bytes);
-            let (fuel, has_trapped) =
-                (fuel - run.fuel_left(), matches!(ended, Err(Outcome::Rejected(_))));
-            self.modules.work.note(name, WorkKind::Job, fuel, bytes, has_trapped);
-        }
+
+        let bytes = self.overlay.written_bytes() + ended.as_ref().map_or(0, Effects::bytes);
+        let (fuel, has_trapped) =
+            (fuel - run.fuel_left(), matches!(ended, Err(Outcome::Rejected(_))));
+        self.modules.work.note(active.name(), WorkKind::Job, fuel, bytes, has_trapped);
+        series.fuel = series.fuel.saturating_add(fuel);
+        series.last_run = Some(run);
+
         match ended {
             Ok(effects) => {
                 self.events = effects.events;
@@ -67,7 +111,11 @@ impl Host<'_> {
                 };
                 let job = job.failed(error, lsn, now_us);
                 jobs::put(self.overlay, &description.name, &job);
-                find_first(self.registry.place_mut(active.place()), self.overlay)?;
+                let place = self.registry.place_mut(active.place());
+                if job.failures >= jobs::FAILING_RUNS {
+                    place.failing_job = Some(job.id);
+                }
+                find_first(place, self.overlay)?;
             }
         }
         outcome(Ok(1))

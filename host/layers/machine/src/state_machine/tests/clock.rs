@@ -18,7 +18,7 @@ impl Cluster {
         Self::timed_at(disk, Level::NEWEST)
     }
 
-    fn timed_at(disk: &Disk, level: Level) -> Self {
+    pub(super) fn timed_at(disk: &Disk, level: Level) -> Self {
         let mut cluster = Self::on(disk, &runtime(), &Guest::first());
         cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
         for from in 1..level.0 {

@@ -1,9 +1,9 @@
-//! Tests of jobs: work that a module does later, in separate entries.
+//! Tests of jobs: work that a module does later, in separate commands.
 
 use super::cluster::*;
 use super::support::*;
 use crate::state_machine::Job;
-use crate::types::{HostCommand, Outcome};
+use crate::types::{HostCommand, JobId, Level, Outcome};
 
 impl Cluster {
     fn jobs(&self) -> Vec<Job> {
@@ -17,6 +17,16 @@ impl Cluster {
     fn run_first(&mut self) -> bool {
         let id = self.jobs()[0].id.clone();
         affected(&self.host(HostCommand::RunJob(id))) == 1
+    }
+
+    fn job_ids(&self) -> Vec<JobId> {
+        self.node.machine.view().due_jobs(None, self.log.time_us, 100).unwrap()
+    }
+
+    /// Proposes jobs in one entry, and returns 1 for each that ran.
+    fn run_together(&mut self, ids: &[JobId]) -> Vec<u64> {
+        let commands = ids.iter().map(|id| host(HostCommand::RunJob(id.clone())));
+        self.run_all(commands).iter().map(affected).collect()
     }
 }
 
@@ -100,4 +110,65 @@ fn only_the_active_modules_jobs_run() {
     cluster.host(first.activate(Some(&other)));
     assert!(cluster.run_first());
     assert_eq!(cluster.node.value("a"), Some("v".into()));
+}
+
+#[test]
+fn from_level_10_on_jobs_of_one_entry_share_an_instance() {
+    for (level, counted) in [(Level::NINTH, 1), (Level::TENTH, 3)] {
+        let mut cluster = Cluster::timed_at(&Disk::memory(), level);
+        cluster.send(&["qan", "qbn", "qcn"]);
+        assert_eq!(cluster.run_together(&cluster.job_ids()), [1, 1, 1]);
+        assert_eq!(cluster.node.value("counter").unwrap().len(), counted);
+    }
+}
+
+#[test]
+fn a_job_fails_alone_among_those_of_its_entry() {
+    let mut cluster = Cluster::timed_at(&Disk::memory(), Level::TENTH);
+    cluster.send(&["qapav", "qbFbv", "qcpcv", "qdpdv"]);
+    assert_eq!(cluster.run_together(&cluster.job_ids()), [1, 1, 1, 1]);
+    let is_stored = ["a", "b", "c", "d"].map(|key| cluster.node.value(key).is_some());
+    assert_eq!(is_stored, [true, false, true, true]);
+    assert_eq!(Vec::from_iter(cluster.jobs().iter().map(|job| job.failures)), [1]);
+    assert!(cluster.job_ids().is_empty(), "the failed job is not due yet");
+}
+
+#[test]
+fn from_level_10_on_no_job_overtakes_an_earlier_one() {
+    for (level, ran) in [(Level::NINTH, [1, 1, 0]), (Level::TENTH, [0, 1, 1])] {
+        let mut cluster = Cluster::timed_at(&Disk::memory(), level);
+        cluster.send(&["qapav", "qbpbv"]);
+        let ids = cluster.job_ids();
+        assert_eq!(cluster.run_together(&[1, 0, 1].map(|at: usize| ids[at].clone())), ran);
+    }
+}
+
+#[test]
+fn jobs_behind_a_costly_one_are_left_for_a_later_entry() {
+    let mut cluster = Cluster::timed_at(&Disk::memory(), Level::TENTH);
+    cluster.send(&["qal", "qbpbv"]);
+    assert_eq!(cluster.run_together(&cluster.job_ids()), [1, 0]);
+    assert_eq!(cluster.run_together(&cluster.job_ids()), [1]);
+    assert_eq!(cluster.node.value("b"), Some("v".into()));
+}
+
+#[test]
+fn the_backlog_shows_a_late_job_and_one_that_keeps_failing_until_it_is_replaced() {
+    let mut cluster = Cluster::started();
+    let backlog = |cluster: &Cluster| {
+        let backlog = cluster.node.machine.view().job_backlogs().remove(0);
+        (backlog.delay.as_secs(), backlog.failures)
+    };
+    cluster.send(&["qjFa"]);
+    cluster.log.time_us = cluster.jobs()[0].id.due_us + 70_000_000;
+    cluster.send(&["pbv"]);
+    assert_eq!(backlog(&cluster), (70, 0));
+
+    for shown in [0, 0, 3, 4] {
+        assert!(cluster.run_first());
+        assert_eq!(backlog(&cluster), (0, shown));
+        cluster.log.time_us = cluster.jobs()[0].id.due_us;
+    }
+    cluster.send(&["qjpav"]);
+    assert_eq!(backlog(&cluster), (0, 0));
 }

@@ -60,14 +60,23 @@ impl ContestedWork {
     pub fn has_company(&self, module: &str, now_us: u64) -> bool {
         self.0.lock().has_company(module, now_us)
     }
+
+    /// Returns whether any module has had a command shortly before a time of the log.
+    pub fn has_recent_command(&self, now_us: u64) -> bool {
+        self.0.lock().last[0].is_recent(now_us)
+    }
 }
 
 impl Modules {
     fn has_company(&self, module: &str, now_us: u64) -> bool {
-        let other = &self.last[usize::from(self.last[0].place.as_deref() == Some(module))];
+        self.last[usize::from(self.last[0].place.as_deref() == Some(module))].is_recent(now_us)
+    }
+}
 
-        // After a reset of the clock, the other module's command may lie in the future.
-        other.time_us.is_some_and(|then_us| now_us.abs_diff(then_us) < COMPANY_US)
+impl LastCommand {
+    fn is_recent(&self, now_us: u64) -> bool {
+        // After a reset of the clock, the command may lie in the future.
+        self.time_us.is_some_and(|then_us| now_us.abs_diff(then_us) < COMPANY_US)
     }
 }
 
@@ -91,5 +100,13 @@ mod tests {
         assert_eq!(work.total("bank"), 12);
         work.note(Some("shop"), 3 + COMPANY_US, 9);
         assert_eq!((work.has_company("bank", 3 + COMPANY_US), work.total("shop")), (true, 9));
+    }
+
+    #[test]
+    fn a_command_of_any_module_is_recent_for_a_second() {
+        let work = ContestedWork::default();
+        assert!(!work.has_recent_command(0));
+        work.note(Some("bank"), 1, 100);
+        assert!(work.has_recent_command(COMPANY_US) && !work.has_recent_command(1 + COMPANY_US));
     }
 }

@@ -90,9 +90,13 @@ impl Shadow {
                 }
                 Action::Host(command) => {
                     guest = None;
+                    // A job that was passed over comes again in a later entry.
+                    if command.runs_job() && *active == outcome(Ok(0))? {
+                        continue;
+                    }
                     if let Some(command) = self.to_run(command) {
                         let context = indexes.shifted(context);
-                        self.host_at(&context, overlay, None, |host| host.run(command))?;
+                        self.host_at(&context, overlay, None, |host| host.run(command, None))?;
                     }
                     continue;
                 }
