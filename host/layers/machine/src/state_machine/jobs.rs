@@ -174,13 +174,16 @@ fn remove(overlay: &mut Overlay, module: &str, key: &[u8]) -> Result<(), ViewErr
     Ok(())
 }
 
-/// Returns the id of the module's job that is due first.
+/// Returns the id of the module's job that is due first. A caller that knows of no job before
+/// `earliest` saves the search the deleted rows of all jobs that have run.
 pub fn first(
     module: &str,
+    earliest: Option<&JobId>,
     scan: impl FnOnce(Range<'_>, usize) -> Result<Scan, ViewError>,
 ) -> Result<Option<JobId>, ViewError> {
-    let low = keys::jobs(module);
-    let range = Range { low: &low, high: &keys::end(&low), reverse: false };
+    let all = keys::jobs(module);
+    let low = earliest.map_or_else(|| all.clone(), |id| keys::job(module, id));
+    let range = Range { low: &low, high: &keys::end(&all), reverse: false };
     let found = scan(range, 1)?.pairs.pop();
     let job: Option<Job> = found.map(|(key, row)| rows::unpack(&key, &row)).transpose()?;
     Ok(job.map(|job| job.id))

@@ -275,7 +275,7 @@ impl Registry {
             };
             let name = &installed.description.name;
             let scan = |range: Range<'_>, rows| view.scan(range, rows, usize::MAX);
-            place.first_job = jobs::first(name, scan)?;
+            place.first_job = jobs::first(name, None, scan)?;
             place.active = Some(Active { module, digest, schema, since, is_beside: at.is_some() });
         }
         Ok(place)

@@ -83,6 +83,6 @@ impl Host<'_> {
         let Some(job) = jobs::take(self.overlay, active.name(), id)? else { return Ok(()) };
         let job = job.aborted(ABORTED.to_owned(), self.context.lsn, self.context.time_us);
         jobs::put(self.overlay, active.name(), &job);
-        super::jobs::find_first(self.registry.place_mut(active.place()), self.overlay)
+        super::jobs::find_first(self.registry.place_mut(active.place()), self.overlay, None)
     }
 }

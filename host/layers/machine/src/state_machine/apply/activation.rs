@@ -336,7 +336,7 @@ impl Host<'_> {
         self.keep_row(&keys::ACTIVE, Some(active.pack()));
         let place = self.registry.place_mut(self.beside.as_deref());
         place.active = Some(active);
-        jobs::find_first(place, self.overlay)?;
+        jobs::find_first(place, self.overlay, None)?;
         Ok(1)
     }
 }

@@ -115,7 +115,7 @@ impl Host<'_> {
         let Some(review) = self.registry.timekeeping.review.take() else { return Ok(()) };
         self.registry.timekeeping.review = jobs::review(self.overlay, review, self.context.lsn)?;
         for place in self.place_names() {
-            find_first(self.registry.place_mut(place.as_deref()), self.overlay)?;
+            find_first(self.registry.place_mut(place.as_deref()), self.overlay, None)?;
         }
         Ok(())
     }

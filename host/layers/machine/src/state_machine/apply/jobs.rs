@@ -1,5 +1,6 @@
 //! Runs the jobs of active modules. See [`crate::state_machine::jobs`].
 
+use bytes::Bytes;
 use quorate_wire::errors;
 
 use super::entry::command_run;
@@ -27,14 +28,13 @@ pub struct JobSeries {
 
 impl JobSeries {
     /// Returns whether a job may run now. Otherwise the leader proposes it again.
-    fn admits(&mut self, active: &Active, id: &JobId, overlay: &Overlay) -> Result<bool, Fault> {
+    fn admits(&mut self, active: &Active, id: &JobId, first: Option<&JobId>) -> bool {
         if !self.last_run.as_ref().is_some_and(|run| run.is_of(&active.module)) {
             *self = Self::default();
         }
 
         // Jobs that were proposed together can reach the log in another order, after an election.
-        let scan = |range: Range<'_>, rows| overlay.scan(range, rows, usize::MAX);
-        Ok(self.fuel < SERIES_FUEL_MAX && jobs::first(active.name(), scan)?.as_ref() == Some(id))
+        self.fuel < SERIES_FUEL_MAX && first == Some(id)
     }
 }
 
@@ -55,7 +55,7 @@ impl Host<'_> {
         let mut alone = JobSeries::default();
         let series = match series {
             Some(series) => {
-                if !series.admits(&active, id, self.overlay)? {
+                if !series.admits(&active, id, self.place().first_job.as_ref()) {
                     return outcome(Ok(0));
                 }
                 series
@@ -69,7 +69,7 @@ impl Host<'_> {
         let pause = pause_of(self.registry, &active, &id.key);
         if pause.is_some_and(|pause| pause.has_made_due(id.since, id.due_us)) {
             jobs::park(self.overlay, &description.name, job);
-            find_first(self.registry.place_mut(active.place()), self.overlay)?;
+            advance_first(self.registry.place_mut(active.place()), self.overlay, now_us)?;
             return outcome(Ok(1));
         }
 
@@ -101,7 +101,7 @@ impl Host<'_> {
                     && self.registry.timekeeping.pause.is_some() =>
             {
                 jobs::park(self.overlay, &description.name, job);
-                find_first(self.registry.place_mut(active.place()), self.overlay)?;
+                advance_first(self.registry.place_mut(active.place()), self.overlay, now_us)?;
             }
             Err(ended) => {
                 let error = match ended {
@@ -115,7 +115,7 @@ impl Host<'_> {
                 if job.failures >= jobs::FAILING_RUNS {
                     place.failing_job = Some(job.id);
                 }
-                find_first(place, self.overlay)?;
+                advance_first(place, self.overlay, now_us)?;
             }
         }
         outcome(Ok(1))
@@ -144,13 +144,25 @@ pub fn change(
     let Some(active) = &registry.place(place).active else { return Ok(()) };
     let pause_of = |key: &[u8]| pause_of(registry, active, key);
     jobs::change(overlay, active.name(), changes, lsn, now_us, pause_of)?;
-    find_first(registry.place_mut(place), overlay)
+    advance_first(registry.place_mut(place), overlay, now_us)
 }
 
-/// Updates a place's copy of the job that is due first.
-pub fn find_first(place: &mut Place, overlay: &Overlay) -> Result<(), Fault> {
+/// Updates a place's copy of the job that is due first, after jobs were taken or put at `now_us`.
+/// No job is put with an earlier time than that.
+fn advance_first(place: &mut Place, overlay: &Overlay, now_us: u64) -> Result<(), Fault> {
+    let now = JobId { due_us: now_us, since: Lsn(0), key: Bytes::new() };
+    let earliest = place.first_job.as_ref().map_or(&now, |first| first.min(&now)).clone();
+    find_first(place, overlay, Some(&earliest))
+}
+
+/// Updates a place's copy of the job that is due first. No job may precede `earliest`.
+pub fn find_first(
+    place: &mut Place,
+    overlay: &Overlay,
+    earliest: Option<&JobId>,
+) -> Result<(), Fault> {
     let Some(active) = &place.active else { return Ok(()) };
     let scan = |range: Range<'_>, rows| overlay.scan(range, rows, usize::MAX);
-    place.first_job = jobs::first(&active.module.description().name, scan)?;
+    place.first_job = jobs::first(active.name(), earliest, scan)?;
     Ok(())
 }

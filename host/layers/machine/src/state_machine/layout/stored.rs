@@ -78,7 +78,7 @@ impl<'a> StoredRows<'a> {
     /// Returns the key of the job that is due first.
     pub(super) fn first_due_job(&self) -> Result<Option<Bytes>, ViewError> {
         let first =
-            jobs::first(self.module, |range, rows| self.state.scan(range, rows, usize::MAX));
+            jobs::first(self.module, None, |range, rows| self.state.scan(range, rows, usize::MAX));
         Ok(first?.map(|job| job.key))
     }
 
