@@ -14,6 +14,9 @@ use crate::store::{KEY_BYTES_MAX, Page, ReadStore, prefix_end};
 
 /// The number of keys that one page has at most.
 const PAGE_ROWS: u32 = 256;
+/// The same for the first page. A statement with a `LIMIT` often needs no more, and each key of an
+/// index costs a read of its row.
+const FIRST_PAGE_ROWS: u32 = 32;
 /// The number of spellings that one page tries.
 const SPELLINGS_MAX: usize = 256;
 
@@ -278,11 +281,12 @@ impl Lookup {
         if let Some(end) = cursor.and_then(|cursor| cursor.strip_prefix(FROM_THE_END)) {
             return self.page_before(store, end);
         }
+        let rows_max = if cursor.is_none() { FIRST_PAGE_ROWS } else { PAGE_ROWS };
         let (mut from, end) = (cursor.unwrap_or_default().to_vec(), [self.pattern[0][0] + 1]);
         for _ in 0..SPELLINGS_MAX {
             let Some(spelling) = self.spelling_from(&from) else { return Page::default() };
             let (low, high) = self.range(&spelling);
-            let mut page = store.scan(&low.max(from), &high, false, PAGE_ROWS);
+            let mut page = store.scan(&low.max(from), &high, false, rows_max);
             let after = prefix_end(&spelling);
             if page.next.is_none() && self.spelling_from(&after).is_some() {
                 page.next = store.scan(&after, &end, false, 1).pairs.pop().map(|(key, _)| key);
@@ -301,7 +305,9 @@ impl Lookup {
         let spelling = |side: usize| Vec::from_iter(self.pattern.iter().map(|byte| byte[side]));
         let (low, _) = self.range(&spelling(0));
         let (_, high) = self.range(&spelling(1));
-        let page = store.scan(&low, if end.is_empty() { &high } else { end }, true, PAGE_ROWS);
+        let (high, rows_max) =
+            if end.is_empty() { (&high[..], FIRST_PAGE_ROWS) } else { (end, PAGE_ROWS) };
+        let page = store.scan(&low, high, true, rows_max);
         Page { next: page.next.map(|next| [FROM_THE_END, &next].concat()), ..page }
     }
 

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 use quorate_sql::SystemPrivilege;
+use quorate_wire::layout::INCOMPLETE_INDEXES;
 use quorate_wire::{
     Column, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, Rows, Value,
     errors,
@@ -24,7 +25,7 @@ use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
 use super::permission::{check_grant, check_module};
 use crate::cluster::Health;
-use crate::query::{HOST_DATABASE, Page, Relations, Scope, TextKind};
+use crate::query::{HOST_DATABASE, Page, Relations, Scope, ServiceTable, TextKind};
 use crate::session::{self, SnapshotState, StatementContext};
 use crate::state_machine::privileges::require;
 use crate::state_machine::{Active, MachineView};
@@ -241,12 +242,8 @@ impl Snapshot {
         })
     }
 
-    /// Calls a module. One beside the default module waits for its turn.
-    fn call<T>(
-        &self,
-        active: &Active,
-        work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
-    ) -> Result<T, Failure> {
+    /// Returns the state that a call of a module reads, and the limits of that call.
+    fn read_call(&self, active: &Active) -> ReadCall {
         let call_on = |view: &MachineView| {
             view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel)
         };
@@ -261,6 +258,16 @@ impl Snapshot {
                 call.context.time_us = kept.time_us;
             }
         }
+        call
+    }
+
+    /// Calls a module. One beside the default module waits for its turn.
+    fn call<T>(
+        &self,
+        active: &Active,
+        work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
+    ) -> Result<T, Failure> {
+        let call = self.read_call(active);
         let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
             Some(evaluator) => {
                 let evaluator = evaluator.of(&self.view, Some(active))?;
@@ -349,24 +356,18 @@ impl Relations for Snapshot {
         Ok(Page { rows, next })
     }
 
-    /// A table of a service is read in the order of its key, unless an index serves a constraint.
-    fn sorted_columns(&self, relation: &Relation, constrained: &[usize]) -> usize {
-        let found = self.found.lock();
-        let active = found.iter().find(|(name, _)| *name == relation.name);
-        let api = active.and_then(|(_, active)| active.module.api());
-        let table = api.and_then(|api| api.tables.iter().find(|it| it.name == relation.name.name));
-        let Some(table) = table else { return 0 };
-        let begins_index = |column: &usize| {
-            let name = &relation.columns[*column].name;
-            table.indexes.iter().any(|(_, columns)| columns.first() == Some(name))
-        };
-        if constrained.iter().any(begins_index) { 0 } else { table.key.len() }
-    }
-
-    fn descending_cursor(&self, relation: &Relation) -> Option<&'static [u8]> {
+    fn service_table(&self, relation: &Relation) -> Option<ServiceTable> {
         let found = self.found.lock();
         let (_, active) = found.iter().find(|(name, _)| *name == relation.name)?;
-        active.module.api()?.layout.as_ref().map(|_| quorate_wire::api::FROM_THE_END)
+        let api = active.module.api()?;
+
+        // The scans read the same list from the same state, which may be that of a transaction.
+        let mut incomplete = None;
+        if api.tables.iter().any(|it| it.name == relation.name.name && !it.indexes.is_empty()) {
+            let ReadCall { view, prefix, .. } = self.read_call(active);
+            incomplete = view.get(&[&prefix[..], INCOMPLETE_INDEXES].concat()).ok()?;
+        }
+        ServiceTable::new(api, relation, &incomplete.unwrap_or_default())
     }
 
     fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {

@@ -49,6 +49,7 @@ mod memory;
 mod parse;
 mod regexp;
 mod rewrite;
+mod service_table;
 mod shape;
 mod table;
 mod tables;
@@ -65,6 +66,7 @@ pub use listing::list;
 pub use memory::{Held, Memory};
 use quorate_sql::AliasedCatalog;
 use quorate_wire::{Column, Constraint, Failure, Place, Relation, RelationName, Rows, Value};
+pub use service_table::ServiceTable;
 pub use table::size;
 pub use zone::Zone;
 
@@ -109,14 +111,8 @@ pub trait Relations: Send + Sync {
         cursor: Option<&[u8]>,
     ) -> Result<Page, Failure>;
 
-    /// Returns the number of first columns by whose values the rows of a scan ascend, if the scan
-    /// has constraints on these columns. Texts ascend by their bytes.
-    fn sorted_columns(&self, _relation: &Relation, _constrained: &[usize]) -> usize {
-        0
-    }
-
-    /// Returns the cursor from which such a scan has its rows in the opposite order, if it can.
-    fn descending_cursor(&self, _relation: &Relation) -> Option<&'static [u8]> {
+    /// Returns the key and the indexes of a relation, if it is a table of a service. Blocks.
+    fn service_table(&self, _relation: &Relation) -> Option<ServiceTable> {
         None
     }
 

@@ -9,7 +9,7 @@ use quorate_wire::{Constraint, Failure, Operator, Relation, RelationColumn, Rela
 
 use super::tables::{ModuleTable, RowSubject, list_columns, list_rows, tables_of};
 use crate::backend::relations::Snapshot;
-use crate::query::{Page, Relations, TextKind};
+use crate::query::{Page, Relations, ServiceTable, TextKind};
 use crate::types::Caller;
 
 const DATABASE: &str = "information_schema";
@@ -117,12 +117,8 @@ impl Relations for WithInformationSchema {
         Ok(page)
     }
 
-    fn sorted_columns(&self, relation: &Relation, constrained: &[usize]) -> usize {
-        self.inner.sorted_columns(relation, constrained)
-    }
-
-    fn descending_cursor(&self, relation: &Relation) -> Option<&'static [u8]> {
-        self.inner.descending_cursor(relation)
+    fn service_table(&self, relation: &Relation) -> Option<ServiceTable> {
+        self.inner.service_table(relation)
     }
 
     fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {

@@ -90,7 +90,9 @@ fn open(
         let source = Source {
             relations: relations.clone(),
             relation: relation.clone(),
+            service_table: relations.service_table(relation),
             has_data: plan.has_data,
+            stops_early: plan.stops_early,
             guard: guard.clone(),
         };
         table::register(&connection, &rewrite::table_name(*index), source)?;

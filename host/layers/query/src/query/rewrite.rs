@@ -54,6 +54,9 @@ pub(super) struct Plan {
     pub(super) tables: BTreeMap<usize, Relation>,
     /// True if the query reads a module's data, and so compares text by bytes.
     pub(super) has_data: bool,
+    /// True if the query may need only the first rows of an order: it has a `LIMIT`, or a `MIN` or
+    /// `MAX` without groups.
+    pub(super) stops_early: bool,
     /// The functions that the query calls, by their names in [`super::function`].
     pub(super) functions: BTreeSet<&'static str>,
     /// The separators of `GROUP_CONCAT`. Each needs its own aggregate function, named by
@@ -85,11 +88,14 @@ pub(super) fn plan(
         tables,
         common: Vec::new(),
         copied_bytes: 0,
+        has_extremes: false,
+        has_groups: false,
         plan: Plan {
             sql: String::new(),
             parameters: Vec::new(),
             tables: BTreeMap::new(),
             has_data: tables.has_data(),
+            stops_early: false,
             functions: BTreeSet::new(),
             separators: Vec::new(),
             outputs,
@@ -98,6 +104,7 @@ pub(super) fn plan(
     if let ControlFlow::Break(failure) = query.visit(&mut rewriter) {
         return Err(*failure);
     }
+    rewriter.plan.stops_early |= rewriter.has_extremes && !rewriter.has_groups;
     rewriter.plan.sql = query.to_string();
     Ok(rewriter.plan)
 }
@@ -127,6 +134,9 @@ struct Rewriter<'a> {
     common: Vec<Vec<String>>,
     /// The length of the expressions that [`having`] has copied.
     copied_bytes: usize,
+    /// True if the query calls `MIN` or `MAX`.
+    has_extremes: bool,
+    has_groups: bool,
     plan: Plan,
 }
 
@@ -226,6 +236,7 @@ impl VisitorMut for Rewriter<'_> {
         if let Some(order) = &query.order_by {
             absent(matches!(order.kind, OrderByKind::All(_)), "ORDER BY ALL")?;
         }
+        self.plan.stops_early |= query.limit_clause.is_some();
         match &mut query.limit_clause {
             Some(LimitClause::OffsetCommaLimit { offset, limit }) => {
                 self.limit(offset);
@@ -262,7 +273,8 @@ impl VisitorMut for Rewriter<'_> {
         absent(foreign || lists > 0, "this form of SELECT")?;
         match &select.group_by {
             GroupByExpr::All(_) => return refuse(failure::unsupported("GROUP BY ALL")),
-            GroupByExpr::Expressions(_, modifiers) => {
+            GroupByExpr::Expressions(groups, modifiers) => {
+                self.has_groups |= !groups.is_empty();
                 absent(!modifiers.is_empty(), "GROUP BY .. WITH ROLLUP")?;
             }
         }

@@ -16,17 +16,18 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use quorate_wire::{Codec, ColumnType, Constraint, Operator, Relation, Value};
+use quorate_wire::api::FROM_THE_END;
+use quorate_wire::{Codec, ColumnType, Constraint, Operator, Relation, Value, codec};
 use rusqlite::types::{Assign, ToSql, ValueRef};
 use rusqlite::vtab::{
-    Context, Filters, IndexConstraintOp, IndexInfo, Module, VTab, VTabConnection, VTabCursor,
-    sqlite3_vtab, sqlite3_vtab_cursor,
+    Context, DistinctMode, Filters, IndexConstraintOp, IndexInfo, Module, VTab, VTabConnection,
+    VTabCursor, sqlite3_vtab, sqlite3_vtab_cursor,
 };
 use rusqlite::{Connection, Result};
 
 use self::repeats::Repeats;
 use super::guard::Guard;
-use super::{HOST_DATABASE, Page, Relations, TextKind, failure, rewrite};
+use super::{HOST_DATABASE, Page, Relations, ServiceTable, TextKind, failure, rewrite};
 
 /// The maximum size of a kept scan, in bytes. Larger scans are fetched again.
 const KEPT_BYTES: usize = 8 << 20;
@@ -51,8 +52,11 @@ const UNINDEXED: [(&str, &str, &str); 3] = [
 pub(super) struct Source {
     pub(super) relations: Arc<dyn Relations>,
     pub(super) relation: Relation,
+    pub(super) service_table: Option<ServiceTable>,
     /// See [`Plan::has_data`](rewrite::Plan::has_data).
     pub(super) has_data: bool,
+    /// See [`Plan::stops_early`](rewrite::Plan::stops_early).
+    pub(super) stops_early: bool,
     pub(super) guard: Arc<Guard>,
 }
 
@@ -147,8 +151,40 @@ struct Kept {
     pages: Vec<Arc<Loaded>>,
 }
 
-/// The last word in the plan of a scan that begins at the last row.
-const DESCENDING: &str = "desc";
+/// The decisions of [`Table::best_index`]. SQLite passes them to the scan, as a text.
+#[derive(Default)]
+struct ScanPlan {
+    /// The column and the operator for each argument of the scan.
+    comparisons: Vec<(u32, Operator)>,
+    /// Further constraints, which exclude no row, but tell a service how to read.
+    hints: Vec<Constraint>,
+    descends: bool,
+}
+codec!(struct ScanPlan { comparisons, hints, descends });
+
+impl ScanPlan {
+    /// Makes the scan return its rows in the order that SQLite wants. Returns false if it cannot.
+    fn take_order(&mut self, source: &Source, info: &IndexInfo) -> bool {
+        let Some(table) = &source.service_table else { return false };
+        let descends = table.has_layout && info.order_bys().all(|term| term.is_order_by_desc());
+        if info.num_of_order_by() == 0
+            || info.order_bys().any(|it| it.is_order_by_desc() != descends)
+        {
+            return false;
+        }
+
+        let columns = info.order_bys().map(|term| term.column());
+        let wanted = Vec::from_iter(columns.map(|at| usize::try_from(at).unwrap_or(usize::MAX)));
+        // SQLite also asks for an order to find groups, and then reads all rows.
+        let stops_early = source.stops_early && info.distinct() == DistinctMode::Ordered;
+        let Some(hints) = table.ordering_constraints(&wanted, &self.comparisons, stops_early)
+        else {
+            return false;
+        };
+        (self.hints, self.descends) = (hints, descends);
+        true
+    }
+}
 
 #[repr(C)]
 struct Table {
@@ -191,10 +227,8 @@ unsafe impl VTab for Table {
         let lists = lists.collect::<Result<Vec<_>>>()?;
         let has_list = lists.contains(&true);
         let mut rows = ROWS_UNCONSTRAINED;
-        let mut chosen = String::new();
+        let mut plan = ScanPlan::default();
         let mut arguments = 0;
-        let mut constrained = Vec::new();
-        let mut fixed = Vec::new();
         for ((constraint, mut usage), is_list) in info.constraints_and_usages().zip(lists) {
             let Some((index, column)) = usize::try_from(constraint.column())
                 .ok()
@@ -202,7 +236,9 @@ unsafe impl VTab for Table {
             else {
                 continue;
             };
-            let Some(sign) = sign(&constraint.operator(), column.column_type) else { continue };
+            let Some(operator) = operator(&constraint.operator(), column.column_type) else {
+                continue;
+            };
             if !column.constrainable || !constraint.is_usable() || arguments == CONSTRAINTS_MAX {
                 continue;
             }
@@ -211,30 +247,18 @@ unsafe impl VTab for Table {
                 continue;
             }
             arguments += 1;
-            constrained.push(index);
-            fixed.extend((sign == "=").then_some(index));
             usage.set_argv_index(arguments);
-            chosen.push_str(&format!("{index}{sign} "));
+            plan.comparisons.push((index as u32, operator));
             if is_indexed {
-                rows /= if sign == "=" { NARROWED_BY_EQUALITY } else { NARROWED_BY_BOUND };
+                let is_equality = operator == Operator::Eq;
+                rows /= if is_equality { NARROWED_BY_EQUALITY } else { NARROWED_BY_BOUND };
             }
         }
-        // SQLite then ends the scan at the LIMIT. It orders texts in another way than keys do.
-        let sorted = self.source.relations.sorted_columns(&self.source.relation, &constrained);
-        let is_number =
-            |at: &usize| matches!(columns[*at].column_type, ColumnType::Int | ColumnType::UInt);
-        let mut order = (0..sorted).take_while(is_number).filter(|at| !fixed.contains(at));
-        let descends = info.order_bys().all(|wanted| wanted.is_order_by_desc())
-            && self.source.relations.descending_cursor(&self.source.relation).is_some();
-        let is_sorted = info.order_bys().all(|wanted| {
-            let column = usize::try_from(wanted.column()).unwrap_or(usize::MAX);
-            wanted.is_order_by_desc() == descends && order.next() == Some(column)
-        });
-        if is_sorted && !has_list && info.num_of_order_by() > 0 {
+        // With its order, SQLite ends the scan at the LIMIT, or at the first row for MIN or MAX.
+        if !has_list && plan.take_order(&self.source, info) {
             info.set_order_by_consumed(true);
-            chosen.push_str(if descends { DESCENDING } else { "" });
         }
-        info.set_idx_str(&chosen)?;
+        info.set_idx_str(&hex::encode(plan.pack()))?;
         info.set_estimated_cost(START_COST + rows);
         info.set_estimated_rows((rows as i64).max(1));
         Ok(true)
@@ -246,6 +270,7 @@ unsafe impl VTab for Table {
             source: self.source.clone(),
             kept: self.kept.clone(),
             constraints: Vec::new(),
+            descends: false,
             pages: Vec::new(),
             page: 0,
             row: 0,
@@ -272,37 +297,29 @@ fn declaration(source: &Source) -> String {
                 | ColumnType::Json
                 | ColumnType::Timestamp => "TEXT",
             };
-            format!("`{}` {affinity}", rewrite::mangle(&column.name))
+            // SQLite asks for an order for MIN only if the column cannot be NULL.
+            let is_nullable = source.service_table.as_ref().is_none_or(|it| it.is_nullable(index));
+            let nullability = if is_nullable { "" } else { " NOT NULL" };
+            format!("`{}` {affinity}{nullability}", rewrite::mangle(&column.name))
         })
         .collect();
     format!("CREATE TABLE t({})", columns.join(","))
 }
 
-/// Returns the sign of a comparison that a scan can use, or `None` for others. Bounds on text are
-/// left to SQLite, which may order text without regard to case. For an equality, a relation returns
-/// each spelling of the text, and SQLite keeps those that the collation allows.
-fn sign(operator: &IndexConstraintOp, column_type: ColumnType) -> Option<&'static str> {
+/// Returns the operator of a comparison that a scan can use, or `None` for others. Bounds on text
+/// are left to SQLite, which may order text without regard to case. For an equality, a relation
+/// returns each spelling of the text, and SQLite keeps those that the collation allows.
+fn operator(offered: &IndexConstraintOp, column_type: ColumnType) -> Option<Operator> {
     use IndexConstraintOp as Op;
-    match operator {
-        Op::SQLITE_INDEX_CONSTRAINT_EQ => Some("="),
+    match offered {
+        Op::SQLITE_INDEX_CONSTRAINT_EQ => Some(Operator::Eq),
         _ if column_type == ColumnType::Text => None,
-        Op::SQLITE_INDEX_CONSTRAINT_LT => Some("<"),
-        Op::SQLITE_INDEX_CONSTRAINT_LE => Some("<="),
-        Op::SQLITE_INDEX_CONSTRAINT_GT => Some(">"),
-        Op::SQLITE_INDEX_CONSTRAINT_GE => Some(">="),
+        Op::SQLITE_INDEX_CONSTRAINT_LT => Some(Operator::Lt),
+        Op::SQLITE_INDEX_CONSTRAINT_LE => Some(Operator::Le),
+        Op::SQLITE_INDEX_CONSTRAINT_GT => Some(Operator::Gt),
+        Op::SQLITE_INDEX_CONSTRAINT_GE => Some(Operator::Ge),
         _ => None,
     }
-}
-
-fn operator(sign: &str) -> Option<Operator> {
-    Some(match sign {
-        "=" => Operator::Eq,
-        "<" => Operator::Lt,
-        "<=" => Operator::Le,
-        ">" => Operator::Gt,
-        ">=" => Operator::Ge,
-        _ => return None,
-    })
 }
 
 /// Converts `value` to the type of the column. Returns `None` if the relation would then compare
@@ -338,6 +355,7 @@ struct Scan {
     source: Arc<Source>,
     kept: Arc<Mutex<Option<Kept>>>,
     constraints: Vec<Constraint>,
+    descends: bool,
     pages: Vec<Arc<Loaded>>,
     /// The current page and the row in it. The scan is at its end if there is no such page.
     page: usize,
@@ -349,30 +367,22 @@ struct Scan {
 impl Scan {
     /// Begins the scan that [`Table::best_index`] planned. It has no rows if a column is compared
     /// with NULL.
-    fn begin(&mut self, plan: Option<&str>, arguments: &Filters<'_>) -> Result<()> {
-        self.constraints.clear();
+    fn begin(&mut self, plan: ScanPlan, arguments: &Filters<'_>) -> Result<()> {
+        (self.constraints, self.descends) = (plan.hints, plan.descends);
         self.pages.clear();
         (self.page, self.row, self.rest) = (0, 0, Rest::None);
-        let terms = plan.unwrap_or_default().split_ascii_whitespace();
-        for (term, argument) in terms.zip(arguments.iter()) {
+        for ((column, operator), argument) in plan.comparisons.into_iter().zip(arguments.iter()) {
             if argument == ValueRef::Null {
                 return Ok(());
             }
-            let digits = term.find(|c: char| !c.is_ascii_digit()).unwrap_or(term.len());
-            let (column, sign) = term.split_at(digits);
-            let (Ok(column), Some(operator)) = (column.parse::<u32>(), operator(sign)) else {
-                continue;
-            };
-            let Some(definition) = self.source.relation.columns.get(column as usize) else {
-                continue;
-            };
+            let definition = &self.source.relation.columns[column as usize];
             if let Some(value) = fitting(value(argument), definition.column_type) {
                 self.constraints.push(Constraint { column, operator, value });
             }
         }
-        if plan.is_some_and(|plan| plan.ends_with(DESCENDING)) {
+        if self.descends {
             // Kept pages ascend, so this scan neither uses them nor leaves any.
-            self.fetch(self.source.relations.descending_cursor(&self.source.relation), false)?;
+            self.fetch(Some(FROM_THE_END), false)?;
             return self.settle();
         }
         let kept =
@@ -416,6 +426,11 @@ impl Scan {
         }
         self.pages.push(Arc::new(loaded));
         self.rest = match page.next {
+            // If large rows fill a page of an index, the SDK names the next entry, but not the
+            // direction. The end of a descending range is not a part of it.
+            Some(entry) if self.descends && !entry.starts_with(FROM_THE_END) => {
+                Rest::From { cursor: [FROM_THE_END, &entry[..], &[0]].concat(), whole }
+            }
             Some(cursor) => Rest::From { cursor, whole },
             None => {
                 if whole {
@@ -455,8 +470,10 @@ impl Scan {
 #[expect(unsafe_code, reason = "SQLite's virtual tables require a certain memory layout")]
 unsafe impl VTabCursor for Scan {
     fn filter(&mut self, _: c_int, plan: Option<&CStr>, arguments: &Filters<'_>) -> Result<()> {
-        let plan = plan.map(CStr::to_str).transpose()?;
         let source = Arc::clone(&self.source);
+        let packed = plan.and_then(|digits| hex::decode(digits.to_bytes()).ok());
+        let plan = packed.and_then(|packed| ScanPlan::unpack(&packed).ok());
+        let plan = plan.ok_or_else(|| source.guard.stop(failure::defect()))?;
         source.guard.callback(|| self.begin(plan, arguments))
     }
 

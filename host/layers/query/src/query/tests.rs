@@ -9,6 +9,7 @@ mod definitions;
 mod dialect;
 mod long;
 mod pushdown;
+mod services;
 
 use std::time::Duration;
 
@@ -69,22 +70,11 @@ impl Relations for Fake {
         if cursor.is_none() {
             self.scans.lock().push((key.clone(), constraints.to_vec()));
         }
-        if cursor == Some(b"end") {
-            return Ok(Page { rows: self.rows[&key].iter().rev().cloned().collect(), next: None });
-        }
         let start = cursor.map_or(0, |cursor| usize::from(cursor[0]) << 8 | usize::from(cursor[1]));
         let all = &self.rows[&key];
         let end = (start + PAGE_ROWS).min(all.len());
         let next = (end < all.len()).then(|| vec![(end >> 8) as u8, end as u8]);
         Ok(Page { rows: all[start..end].to_vec(), next })
-    }
-
-    fn sorted_columns(&self, relation: &Relation, _: &[usize]) -> usize {
-        (relation.name.name == "numbers").into()
-    }
-
-    fn descending_cursor(&self, _: &Relation) -> Option<&'static [u8]> {
-        Some(b"end")
     }
 
     fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use quorate_wire::{ColumnType, Constraint, Failure, Relation, RelationName, Rows, Value};
 
 use super::calendar::CivilTime;
-use super::{Page, Relations};
+use super::{Page, Relations, ServiceTable};
 
 /// The time zone of sessions that have not chosen one. It is UTC on every machine, so that all
 /// frontends show the same times.
@@ -174,12 +174,8 @@ impl Relations for LocalTimes {
         Ok(page)
     }
 
-    fn sorted_columns(&self, relation: &Relation, constrained: &[usize]) -> usize {
-        self.relations.sorted_columns(relation, constrained)
-    }
-
-    fn descending_cursor(&self, relation: &Relation) -> Option<&'static [u8]> {
-        self.relations.descending_cursor(relation)
+    fn service_table(&self, relation: &Relation) -> Option<ServiceTable> {
+        self.relations.service_table(relation)
     }
 
     fn text_kind(&self, relation: &Relation, column: usize) -> super::TextKind {

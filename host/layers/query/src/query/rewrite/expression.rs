@@ -377,7 +377,10 @@ impl Rewriter<'_> {
                 let value = value(self.scope);
                 return ControlFlow::Continue(self.bound(value));
             }
-            Body::Native(name) => function.name = ObjectName::from(quoted(name)),
+            Body::Native(name) => {
+                self.has_extremes |= matches!(name, "min" | "max");
+                function.name = ObjectName::from(quoted(name));
+            }
             Body::Shift(_) => {
                 let mut parts: Vec<Expr> = arguments(&function).into_iter().cloned().collect();
                 if let (Some(amount), Some(date)) = (parts.pop(), parts.pop()) {

@@ -139,16 +139,6 @@ fn a_long_list_needs_a_few_scans_and_one_pass() {
 }
 
 #[test]
-fn a_page_in_the_order_of_the_relation_ends_the_scan() {
-    for (order, first, pages) in [("n", -4, 1), ("n DESC", 4, 1), ("-ratio", 4, 4)] {
-        let fake = fake();
-        let sql = format!("SELECT n FROM test.numbers WHERE n > -5 ORDER BY {order} LIMIT 1");
-        assert_eq!(run_on(&fake, &sql).rows, [[Value::Int(first)]], "{order}");
-        assert_eq!(*fake.pages.lock(), pages, "{order}");
-    }
-}
-
-#[test]
 fn a_literal_beyond_the_signed_numbers_finds_no_neighbour() {
     for (condition, wanted) in [
         ("u = 18446744073709551614", &[1][..]),

@@ -1,0 +1,260 @@
+//! Tests of the shortcuts for the tables of a service, which the real SDK reads from memory.
+
+use quorate_guest::testing::MemoryStore;
+use quorate_guest::{Context, Machine, WriteStore};
+use quorate_wire::layout::INCOMPLETE_INDEXES;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use self::declarations::{Item, Owner, shop};
+use super::*;
+
+mod declarations {
+    use quorate_guest::*;
+
+    #[derive(Debug, Clone, PartialEq, Data, Codec)]
+    pub struct Item {
+        pub owner: u32,
+        pub price: i64,
+        pub stock: Option<i32>,
+        pub label: String,
+        pub is_hidden: bool,
+        pub note: String,
+    }
+
+    #[derive(Debug, Clone, PartialEq, Data, Codec)]
+    pub struct Owner {
+        pub region: i32,
+        pub name: String,
+    }
+
+    #[service]
+    pub mod shop {
+        use super::*;
+
+        #[index(price)]
+        const BY_PRICE: Index<i32, Item, i64> = Index::new(2);
+        #[index(owner, price)]
+        const BY_OWNER: Index<i32, Item, (u32, i64)> = Index::new(3);
+        #[index(stock)]
+        const BY_STOCK: Index<i32, Item, i32> = Index::new(4);
+        #[index(label)]
+        const BY_LABEL: Index<i32, Item, String> = Index::new(5);
+        #[table(id, visible = |_context, _id, item| !item.is_hidden)]
+        pub const ITEMS: IndexedTable<i32, Item> =
+            IndexedTable::new(1, &[&BY_PRICE, &BY_OWNER, &BY_STOCK, &BY_LABEL]);
+        #[table(id)]
+        pub const OWNERS: Table<u32, Owner> = Table::new(6);
+
+        #[query]
+        fn owner(store: &dyn ReadStore, id: u32) -> Option<Owner> {
+            OWNERS.get(store, &id)
+        }
+    }
+}
+
+/// The service's tables. They count the work of the module.
+struct Shop {
+    store: MemoryStore,
+    incomplete: Vec<u8>,
+    /// False for the model, which gives SQLite all rows, and promises nothing.
+    has_shortcuts: bool,
+    /// The pages that the module has returned, one for each call.
+    pages: Mutex<Vec<Vec<Vec<Value>>>>,
+}
+
+impl Relations for Shop {
+    fn find(&self, name: &RelationName) -> Result<Option<Relation>, Failure> {
+        let mut relations = shop::Module::describe().relations.into_iter();
+        let mut found = relations.find(|relation| relation.name.name == name.name);
+        if !self.has_shortcuts {
+            for column in found.iter_mut().flat_map(|relation| &mut relation.columns) {
+                column.constrainable = false;
+            }
+        }
+        Ok(found)
+    }
+
+    fn scan(
+        &self,
+        relation: &Relation,
+        constraints: &[Constraint],
+        cursor: Option<&[u8]>,
+    ) -> Result<Page, Failure> {
+        let context = Context::default();
+        let page = shop::Module::scan(&context, &self.store, &relation.name, constraints, cursor)?;
+        self.pages.lock().push(page.rows.clone());
+        Ok(Page { rows: page.rows, next: page.next })
+    }
+
+    fn service_table(&self, relation: &Relation) -> Option<ServiceTable> {
+        if !self.has_shortcuts {
+            return None;
+        }
+        ServiceTable::new(&shop::Module::api()?, relation, &self.incomplete)
+    }
+
+    fn text_kind(&self, _: &Relation, _: usize) -> TextKind {
+        TextKind::Data
+    }
+}
+
+fn pick<T: Copy>(random: &mut StdRng, choices: &[T]) -> T {
+    choices[random.random_range(0..choices.len())]
+}
+
+/// Returns a store with items around the id 0, and with 40 of their 50 owners.
+fn filled_store(random: &mut StdRng, items: i32, note_bytes: usize) -> MemoryStore {
+    let mut store = MemoryStore::default();
+    for id in 0..40u32 {
+        let owner = Owner { region: random.random_range(-2..3), name: format!("owner {id}") };
+        shop::OWNERS.put(&mut store, &id, &owner);
+    }
+    for id in -items / 2..items / 2 {
+        let (price, stock): (i64, i32) = (random.random_range(-30..30), random.random_range(-5..5));
+        let item = Item {
+            owner: random.random_range(0..50),
+            price: pick(random, &[price, price, price, price, i64::MIN, i64::MAX]),
+            stock: pick(random, &[Some(stock), None]),
+            label: pick(random, &["", "a", "A", "ab", "B"]).to_owned(),
+            is_hidden: random.random_bool(0.2),
+            note: "n".repeat(note_bytes),
+        };
+        shop::ITEMS.put(&mut store, &id, &item);
+    }
+    store
+}
+
+fn store_of(items: i32, note_bytes: usize) -> MemoryStore {
+    filled_store(&mut StdRng::seed_from_u64(1), items, note_bytes)
+}
+
+impl Shop {
+    /// Returns the tables with the shortcuts, and their model. The host has only begun to build the
+    /// indexes with the tags in `incomplete`.
+    fn with_model(mut store: MemoryStore, incomplete: &[u8]) -> [Arc<Self>; 2] {
+        for tag in incomplete {
+            store.delete_range(&[*tag], &[*tag + 1]);
+        }
+        store.put(INCOMPLETE_INDEXES, incomplete);
+        [true, false].map(|has_shortcuts| {
+            let (store, incomplete) = (store.clone(), incomplete.to_vec());
+            Arc::new(Self { store, incomplete, has_shortcuts, pages: Mutex::default() })
+        })
+    }
+
+    fn answer(self: &Arc<Self>, sql: &str) -> Vec<String> {
+        self.pages.lock().clear();
+        match select(sql, &scope(), self.clone(), &Limits::default(), &Cancel::default()) {
+            Ok(rows) => shown(&rows),
+            Err(failure) => panic!("{sql}: {failure}"),
+        }
+    }
+
+    /// Returns the number of calls of the module for the last query.
+    fn calls(&self) -> usize {
+        self.pages.lock().len()
+    }
+
+    /// Returns the rows that the module has returned for the last query.
+    fn read_rows(&self) -> Vec<Vec<Value>> {
+        self.pages.lock().concat()
+    }
+}
+
+fn random_condition(random: &mut StdRng) -> String {
+    let column = pick(random, &["i.id", "i.owner", "i.price", "i.stock"]);
+    let value = pick(random, &["-3", "0", "2", "17", "2.0", "1.5", "'2'", "5000000000", "NULL"]);
+    match random.random_range(0..9u32) {
+        0 => format!("i.label = '{}'", pick(random, &["a", "B", ""])),
+        1 => format!("{column} IN (1, 2, {value})"),
+        2 => format!("({column} = {value} OR i.price = 3)"),
+        3 => format!("{column} IS {}", pick(random, &["NULL", "NOT NULL"])),
+        _ => format!("{column} {} {value}", pick(random, &["=", "=", "<", "<=", ">", ">="])),
+    }
+}
+
+/// Returns a query with only one right answer: rows that tie in its order look the same.
+fn random_query(random: &mut StdRng) -> String {
+    const COLUMNS: [&str; 7] =
+        ["i.id", "i.owner", "i.owner", "i.price", "i.price", "i.stock", "i.label"];
+    let mut rows = String::from("FROM items i");
+    rows += pick(random, &["", "", "", "", " JOIN owners o ON o.id = i.owner"]);
+    for word in ["WHERE", "AND"].into_iter().take(random.random_range(0..3)) {
+        rows += &format!(" {word} {}", random_condition(random));
+    }
+
+    let (first, second) = (pick(random, &COLUMNS), pick(random, &COLUMNS));
+    let way = pick(random, &["", " DESC"]);
+    let other_way = pick(random, &[way, way, " DESC"]);
+    let limit = pick(random, &["", " LIMIT 1", " LIMIT 10", " LIMIT 40, 5"]);
+    let order = format!("ORDER BY {first}{way}");
+    match random.random_range(0..7u32) {
+        0 => format!("SELECT {}({first}) {rows}", pick(random, &["MIN", "MAX", "COUNT"])),
+        1 => format!("SELECT {first}, COUNT(*), SUM(i.stock) {rows} GROUP BY 1 {order}{limit}"),
+        2 => format!("SELECT DISTINCT {first} {rows} {order}{limit}"),
+        3 => format!("SELECT {first} {rows} {order}{limit}"),
+        4 => format!("SELECT {first}, {second} {rows} {order}, {second}{other_way}{limit}"),
+        5 => format!("SELECT * {rows} {order}, i.id{other_way}{limit}"),
+        _ => format!(
+            "SELECT p.id, (SELECT MAX({first}) {rows} {} i.owner = p.id) FROM owners p ORDER BY 1",
+            if rows.contains("WHERE") { "AND" } else { "WHERE" }
+        ),
+    }
+}
+
+#[test]
+fn random_queries_give_the_same_rows_with_and_without_the_shortcuts() {
+    for (seed, incomplete) in [(1, &[][..]), (2, &[]), (3, &[2]), (4, &[3, 4]), (5, &[2, 3, 4, 5])]
+    {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let [shop, model] = Shop::with_model(filled_store(random, 400, 1), incomplete);
+        for _ in 0..100 {
+            let sql = random_query(random);
+            assert_eq!(shop.answer(&sql), model.answer(&sql), "seed {seed}: {sql}");
+        }
+    }
+}
+
+#[test]
+fn the_first_rows_by_a_key_or_an_index_take_one_small_page() {
+    let [shop, model] = Shop::with_model(store_of(2000, 1), &[]);
+    for sql in [
+        "SELECT id FROM items ORDER BY id LIMIT 10",
+        "SELECT id FROM items WHERE id < 7 ORDER BY id DESC LIMIT 10",
+        "SELECT MIN(id) FROM items",
+        "SELECT price FROM items ORDER BY price LIMIT 10",
+        "SELECT * FROM items ORDER BY price DESC, id DESC LIMIT 10",
+        "SELECT owner, price FROM items ORDER BY owner DESC, price DESC LIMIT 10",
+        "SELECT price FROM items WHERE owner = 7 ORDER BY price DESC LIMIT 3",
+        "SELECT stock FROM items WHERE stock > -3 ORDER BY stock LIMIT 10",
+        "SELECT MIN(price) FROM items",
+        "SELECT MAX(owner) + 1 FROM items",
+    ] {
+        assert_eq!(shop.answer(sql), model.answer(sql), "{sql}");
+        assert_eq!(shop.calls(), 1, "{sql}");
+        assert!(shop.read_rows().len() <= 32, "{sql}");
+    }
+}
+
+#[test]
+fn a_statement_that_needs_all_rows_reads_them_by_the_key() {
+    let [shop, _] = Shop::with_model(store_of(100, 1), &[]);
+    for sql in [
+        "SELECT id FROM items ORDER BY price",
+        "SELECT owner, MAX(price) FROM items GROUP BY owner ORDER BY owner",
+        "SELECT owner FROM items GROUP BY owner ORDER BY COUNT(*) LIMIT 1",
+    ] {
+        shop.answer(sql);
+        let id = |row: &Vec<Value>| string(&row[0]).parse::<i32>().unwrap();
+        assert!(shop.read_rows().iter().map(id).is_sorted(), "{sql}");
+    }
+}
+
+#[test]
+fn an_index_keeps_descending_after_large_rows_have_filled_a_page() {
+    let [shop, model] = Shop::with_model(store_of(40, 50_000), &[]);
+    let sql = "SELECT id, LENGTH(note) FROM items ORDER BY price DESC, id DESC LIMIT 100";
+    assert_eq!(shop.answer(sql), model.answer(sql));
+    assert!(shop.calls() > 2);
+}
