@@ -1,9 +1,9 @@
-//! Replaces many scans that differ only in texts by one pass over the relation.
+//! Replaces many scans that differ only in texts or integers by one pass over the relation.
 //!
 //! SQLite scans a table once for each value of an `IN`, and for each outer row of a join. That is
 //! best if the relation finds a value at once, and slow if it walks through everything each time.
-//! The host cannot know which it does. So after a few scans it reads, along with each further one,
-//! one page of a pass without the texts. Once the pass is complete, it answers all scans. A
+//! The host cannot know which it does. So after a few scans it reads, along with further ones, the
+//! pages of a pass without those values. Once the pass is complete, it answers all scans. A
 //! relation that is too large costs at most one more page for each scan, up to [`KEPT_BYTES`].
 
 use std::collections::BTreeMap;
@@ -15,6 +15,9 @@ use crate::query::Held;
 
 /// The number of scans before a pass begins.
 const SCANS_MIN: usize = 8;
+/// The number of scans for each page of a pass, if they differ only in integers. A service finds an
+/// integer at once. So a pass, which may never complete, reads no more rows than there were scans.
+const INTEGER_SCANS_PER_PAGE: usize = 256;
 
 type Row = Vec<Value>;
 
@@ -31,9 +34,9 @@ pub(super) struct Repeats {
 
 /// A scan with only the common constraints.
 struct Pass {
-    /// The columns whose texts differ between the scans.
+    /// The columns whose values differ between the scans.
     columns: Vec<usize>,
-    /// The rows so far, by these texts in lower case.
+    /// The rows so far, by the [`lookup_text`] of these values.
     rows: BTreeMap<Vec<String>, Vec<Row>>,
     bytes: usize,
     held: Held,
@@ -56,7 +59,7 @@ impl Repeats {
         }
         let varying = constraints.iter().filter(|constraint| !self.common.contains(constraint));
         let (columns, texts): (Vec<_>, Vec<_>) =
-            varying.filter_map(|constraint| wanted_text(source, constraint)).unzip();
+            varying.filter_map(|constraint| wanted_value(source, constraint)).unzip();
         if columns.is_empty() {
             return None;
         }
@@ -64,7 +67,10 @@ impl Repeats {
             self.pass = Pass::new(source, columns.clone());
         }
         let pass = self.pass.as_mut().filter(|pass| pass.columns == columns)?;
-        if !pass.is_complete && pass.read_page(source, &self.common).is_none() {
+        let is_text = |at: &usize| source.relation.columns[*at].column_type == ColumnType::Text;
+        let is_due =
+            columns.iter().any(is_text) || self.scans.is_multiple_of(INTEGER_SCANS_PER_PAGE);
+        if !pass.is_complete && is_due && pass.read_page(source, &self.common).is_none() {
             (self.pass, self.has_given_up) = (None, true);
             return None;
         }
@@ -72,14 +78,27 @@ impl Repeats {
     }
 }
 
-/// Returns the column and the text in lower case, if a constraint demands a text.
-fn wanted_text(source: &Source, constraint: &Constraint) -> Option<(usize, String)> {
+/// Returns the column and the [`lookup_text`], if a constraint demands a text or an integer.
+fn wanted_value(source: &Source, constraint: &Constraint) -> Option<(usize, String)> {
     let column = constraint.column as usize;
-    match (source.relation.columns.get(column)?.column_type, constraint.operator, &constraint.value)
-    {
-        (ColumnType::Text, Operator::Eq, Value::Text(text)) => {
-            Some((column, text.to_ascii_lowercase()))
-        }
+    let can_gather = match source.relation.columns.get(column)?.column_type {
+        ColumnType::Text => true,
+        // Only of a service does the host know what a lookup of an integer costs.
+        ColumnType::Int | ColumnType::UInt => source.service_table.is_some(),
+        _ => false,
+    };
+    if !can_gather || constraint.operator != Operator::Eq {
+        return None;
+    }
+    Some((column, lookup_text(&constraint.value)?))
+}
+
+/// Returns a text that is the same for all values that SQLite may take for equal.
+fn lookup_text(value: &Value) -> Option<String> {
+    match value {
+        Value::Text(text) => Some(text.to_ascii_lowercase()),
+        Value::Int(number) => Some(number.to_string()),
+        Value::UInt(number) => Some(number.to_string()),
         _ => None,
     }
 }
@@ -103,9 +122,8 @@ impl Pass {
             let mut texts = Vec::with_capacity(self.columns.len());
             for column in &self.columns {
                 match row.get(*column)? {
-                    Value::Text(text) => texts.push(text.to_ascii_lowercase()),
                     Value::Null => continue 'rows,
-                    _ => return None,
+                    value => texts.push(lookup_text(value)?),
                 }
             }
             self.rows.entry(texts).or_default().push(row);

@@ -258,3 +258,45 @@ fn an_index_keeps_descending_after_large_rows_have_filled_a_page() {
     assert_eq!(shop.answer(sql), model.answer(sql));
     assert!(shop.calls() > 2);
 }
+
+#[test]
+fn a_join_with_a_small_table_does_not_call_the_module_for_each_row() {
+    let [shop, model] = Shop::with_model(store_of(4000, 1), &[]);
+    let sql = "SELECT o.region, COUNT(*), SUM(i.stock) FROM items i \
+               LEFT JOIN owners o ON o.id = i.owner GROUP BY 1 ORDER BY 1";
+    assert_eq!(shop.answer(sql), model.answer(sql));
+    // The two pages of the owners are read along with 512 of about 3,200 lookups.
+    assert!(shop.calls() < 550, "{} calls", shop.calls());
+}
+
+#[test]
+fn a_few_lookups_of_integers_read_no_other_rows() {
+    let [shop, _] = Shop::with_model(store_of(2000, 1), &[]);
+    let ids = Vec::from_iter((0..100).map(|id: i32| id.to_string())).join(", ");
+    let found = shop.answer(&format!("SELECT id FROM items WHERE id IN ({ids})"));
+    assert_eq!((shop.calls(), shop.read_rows().len()), (100, found.len()));
+}
+
+#[test]
+fn random_lookups_give_the_same_rows_after_a_pass_has_gathered_them() {
+    // Each of the 1,600 pairs of owners looks up items, so the pass completes early.
+    const PAIRS: &str = "owners a CROSS JOIN owners b";
+    for (seed, incomplete) in [(1, &[][..]), (2, &[2, 3, 4, 5])] {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let [shop, model] = Shop::with_model(filled_store(random, 60, 1), incomplete);
+        for _ in 0..12 {
+            let column = pick(random, &["i.id", "i.owner", "i.price", "i.stock"]);
+            let value = pick(random, &["b.id + a.region", "b.region - a.region", "b.id / 2"]);
+            let condition = format!("{column} = {value} AND {}", random_condition(random));
+            let first =
+                format!("SELECT i.id FROM items i WHERE {condition} ORDER BY i.price, i.id");
+            let joined = format!("{PAIRS} LEFT JOIN items i ON {condition}");
+            let sql = if random.random_bool(0.5) {
+                format!("SELECT COUNT(*), COUNT(i.label), SUM(i.id * b.id) FROM {joined}")
+            } else {
+                format!("SELECT ({first} LIMIT 1) FROM {PAIRS} ORDER BY a.id, b.id")
+            };
+            assert_eq!(shop.answer(&sql), model.answer(&sql), "seed {seed}: {sql}");
+        }
+    }
+}
