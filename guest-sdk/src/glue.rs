@@ -159,8 +159,10 @@ impl<M: Machine> exported::Guest for Exported<M> {
         cursor: Option<Vec<u8>>,
     ) -> Result<exported::RelationPage, types::Failure> {
         prepare();
-        let constraints: Vec<wire::Constraint> =
+        let mut constraints: Vec<wire::Constraint> =
             Codec::unpack(&constraints).map_err(undecodable)?;
+        constraints
+            .retain(|it| M::TAKES_USED_COLUMNS || it.column != wire::Constraint::USED_COLUMNS);
         let (context, relation) = (current(), relation.into());
         let page = M::scan(&context, &HostStore, &relation, &constraints, cursor.as_deref())?;
         Ok(exported::RelationPage { rows: wire::pack_rows(&page.rows), next: page.next })

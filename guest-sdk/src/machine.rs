@@ -17,6 +17,10 @@ pub trait Machine {
     /// Commands are logged. So an upgrade that keeps the schema must still decode older commands.
     type Command: Codec;
 
+    /// True if [`scan`](Self::scan) gets the constraint [`Constraint::USED_COLUMNS`]. A service
+    /// then returns NULL for unused columns, which would mislead a machine that filters its rows.
+    const TAKES_USED_COLUMNS: bool = false;
+
     /// Returns the module's description. It must be the same on every call.
     fn describe() -> Description;
 

@@ -221,18 +221,22 @@ impl<K: Key, V: Codec> Table<K, V> {
     }
 
     pub(crate) fn entry(&self, key: &[u8], value: &[u8]) -> (K, V) {
+        (self.key(key), self.value(value))
+    }
+
+    pub(crate) fn key(&self, key: &[u8]) -> K {
         let mut rest = &key[1..];
         let decoded = K::decode_key(&mut rest).and_then(|key| match rest {
             [] => Ok(key),
             _ => Err(DecodeError::Trailing),
         });
         match decoded {
-            Ok(key) => (key, self.value(value)),
+            Ok(key) => key,
             Err(error) => panic!("a stored key of table {} is corrupt: {error}", self.tag),
         }
     }
 
-    fn value(&self, bytes: &[u8]) -> V {
+    pub(crate) fn value(&self, bytes: &[u8]) -> V {
         match V::unpack(bytes) {
             Ok(value) => value,
             Err(error) => panic!("a stored value of table {} is corrupt: {error}", self.tag),

@@ -84,6 +84,7 @@ fn of_struct(fields: &[Field]) -> Methods {
     let read = read(&quote!(Self), fields);
     let (names, idents) = (fields.iter().map(|it| &it.name), fields.iter().map(|it| &it.ident));
     let types: Vec<_> = fields.iter().map(|field| as_data(&field.ty)).collect();
+    let positions = 0..fields.len();
     // A result needs at least one column.
     let row = (!fields.is_empty()).then(|| {
         quote! {
@@ -91,8 +92,15 @@ fn of_struct(fields: &[Field]) -> Methods {
                 ::std::vec![#(::quorate_guest::Column::new(#names, #types::COLUMN)),*]
             }
 
-            fn cells(&self) -> ::std::vec::Vec<::quorate_guest::Value> {
-                ::std::vec![#(#types::cell(&self.#idents)),*]
+            fn cells(
+                &self,
+                __is_used: &dyn ::core::ops::Fn(usize) -> bool,
+            ) -> ::std::vec::Vec<::quorate_guest::Value> {
+                ::std::vec![#(if __is_used(#positions) {
+                    #types::cell(&self.#idents)
+                } else {
+                    ::quorate_guest::Value::Null
+                }),*]
             }
         }
     });

@@ -275,6 +275,7 @@ impl Found {
 
                 impl __sdk::Machine for Module {
                     type Command = __service::Invocation;
+                    const TAKES_USED_COLUMNS: bool = true;
 
                     #methods
                 }

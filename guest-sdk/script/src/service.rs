@@ -107,6 +107,7 @@ pub struct ScriptMachine;
 
 impl Machine for ScriptMachine {
     type Command = Invocation;
+    const TAKES_USED_COLUMNS: bool = true;
 
     fn describe() -> Description {
         let declared = program().declared;

@@ -88,15 +88,16 @@ pub trait Data: Sized {
         vec![Column::new(VALUE, Self::COLUMN)]
     }
 
+    /// Returns the value as a row. A column whose position is not used may be NULL.
     #[doc(hidden)]
-    fn cells(&self) -> Vec<Value> {
+    fn cells(&self, _is_used: &dyn Fn(usize) -> bool) -> Vec<Value> {
         vec![self.cell()]
     }
 
     /// Returns the value as the answer to a statement.
     #[doc(hidden)]
     fn rows(&self) -> Reply {
-        Reply::rows(Self::columns(), vec![self.cells()])
+        Reply::rows(Self::columns(), vec![self.cells(&|_| true)])
     }
 }
 
@@ -338,7 +339,7 @@ impl<T: Data> Data for Option<T> {
     }
 
     fn rows(&self) -> Reply {
-        Reply::rows(T::columns(), self.iter().map(T::cells).collect())
+        Reply::rows(T::columns(), self.iter().map(|row| row.cells(&|_| true)).collect())
     }
 }
 
@@ -361,7 +362,7 @@ impl<T: Data> Data for Vec<T> {
     }
 
     fn rows(&self) -> Reply {
-        Reply::rows(T::columns(), self.iter().map(T::cells).collect())
+        Reply::rows(T::columns(), self.iter().map(|row| row.cells(&|_| true)).collect())
     }
 }
 

@@ -30,7 +30,7 @@ pub struct KeyedRelation<K: 'static, V: 'static> {
 }
 
 struct TypedCells<K, V> {
-    is_visible: fn(&Context, &K, &V) -> bool,
+    is_visible: Option<fn(&Context, &K, &V) -> bool>,
 }
 
 impl<K: KeyColumns, V: Data> EntryCells<K, V> for TypedCells<K, V> {
@@ -46,12 +46,20 @@ impl<K: KeyColumns, V: Data> EntryCells<K, V> for TypedCells<K, V> {
         V::shape(types)
     }
 
-    fn is_visible(&self, context: &Context, key: &K, row: &V) -> bool {
-        (self.is_visible)(context, key, row)
+    fn hides_rows(&self) -> bool {
+        self.is_visible.is_some()
     }
 
-    fn cells(&self, key: &K, row: &V) -> (Vec<Value>, Vec<Value>) {
-        (key.cells(), row.cells())
+    fn is_visible(&self, context: &Context, key: &K, row: &V) -> bool {
+        self.is_visible.is_none_or(|is_visible| is_visible(context, key, row))
+    }
+
+    fn key_cells(&self, key: &K) -> Vec<Value> {
+        key.cells()
+    }
+
+    fn row_cells(&self, row: &V, is_used: &dyn Fn(usize) -> bool) -> Vec<Value> {
+        row.cells(is_used)
     }
 }
 
@@ -67,7 +75,7 @@ impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
         key: &'static [&'static str],
     ) -> Self {
         assert_eq!(key.len(), K::COLUMNS.len(), "{name} must name each part of its key");
-        let cells = TypedCells { is_visible: |_, _, _| true };
+        let cells = TypedCells { is_visible: None };
         Self { selected: SelectedTable { name, table, key, indexes: Vec::new(), cells } }
     }
 
@@ -91,7 +99,7 @@ impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
     /// Shows a user only the rows for which a function returns true.
     #[must_use]
     pub fn visible(mut self, is_visible: fn(&Context, &K, &V) -> bool) -> Self {
-        self.selected.cells.is_visible = is_visible;
+        self.selected.cells.is_visible = Some(is_visible);
         self
     }
 

@@ -77,7 +77,13 @@ pub fn unpack_rows(bytes: &[u8], columns: usize) -> Result<Vec<Vec<Value>>, Deco
     if columns == 0 && !bytes.is_empty() {
         return Err(DecodeError::Trailing);
     }
-    sequence(bytes, |input| (0..columns).map(|_| Value::decode(input)).collect())
+    sequence(bytes, |input| {
+        let mut row = Vec::with_capacity(columns);
+        for _ in 0..columns {
+            row.push(Value::decode(input)?);
+        }
+        Ok(row)
+    })
 }
 
 fn sequence<'a, T>(

@@ -15,6 +15,13 @@ pub struct Constraint {
 }
 codec!(struct Constraint { column, operator, value });
 
+impl Constraint {
+    /// The column of a constraint that tells a service which columns a statement uses. Its value is
+    /// a [`Value::UInt`] with a bit for each column; the highest also stands for all later ones. No
+    /// table has this column, so the SDKs before release 0.7.0 ignore the constraint.
+    pub const USED_COLUMNS: u32 = u32::MAX;
+}
+
 /// A comparison of a column with a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Operator {

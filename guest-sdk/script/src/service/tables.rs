@@ -122,6 +122,10 @@ impl EntryCells<KeyBytes, ValueBytes> for &ScriptTable {
         self.types.value.shape(types)
     }
 
+    fn hides_rows(&self) -> bool {
+        self.declared.visible.is_some()
+    }
+
     fn is_visible(&self, context: &Context, key: &KeyBytes, row: &ValueBytes) -> bool {
         let Some(function) = self.declared.visible else { return true };
         let scope = Scope { context: Some(&|| context), ..Scope::pure("the function 'visible'") };
@@ -135,10 +139,13 @@ impl EntryCells<KeyBytes, ValueBytes> for &ScriptTable {
         })
     }
 
-    fn cells(&self, key: &KeyBytes, row: &ValueBytes) -> (Vec<Cell>, Vec<Cell>) {
+    fn key_cells(&self, key: &KeyBytes) -> Vec<Cell> {
         let mut rest = &key.0[..];
-        let parts = self.types.key.types().map(|part| intact(part.take_key_cell(&mut rest)));
-        (parts.collect(), intact(read_whole(&row.0, |input| self.types.value.read_cells(input))))
+        self.types.key.types().map(|part| intact(part.take_key_cell(&mut rest))).collect()
+    }
+
+    fn row_cells(&self, row: &ValueBytes, is_used: &dyn Fn(usize) -> bool) -> Vec<Cell> {
+        intact(read_whole(&row.0, |input| self.types.value.read_cells(input, is_used)))
     }
 }
 

@@ -42,13 +42,20 @@ impl Described {
         self.fields().iter().map(|it| Column::new(&it.name, self.at(it.of).column_type())).collect()
     }
 
-    /// Reads a value as a row.
-    pub fn read_cells(self, input: &mut Reader<'_>) -> Decoded<Vec<Value>> {
+    /// Reads a value as a row. A column whose position is not used may be NULL.
+    pub fn read_cells(
+        self,
+        input: &mut Reader<'_>,
+        is_used: &dyn Fn(usize) -> bool,
+    ) -> Decoded<Vec<Value>> {
         if self.fields().is_empty() {
             return Ok(vec![self.read_cell(input)?]);
         }
         let stored = StoredFields::read(input)?;
-        let cells = self.fields().iter().map(|field| {
+        let cells = self.fields().iter().enumerate().map(|(position, field)| {
+            if !is_used(position) {
+                return Ok(Value::Null);
+            }
             read_whole(stored.bytes(&field.stored), |input| self.at(field.of).read_cell(input))
         });
         cells.collect()
@@ -70,7 +77,7 @@ impl Described {
             Type::List { of } => (self.at(*of), input.count()?),
             _ => (self, 1),
         };
-        let rows = (0..count).map(|_| row.read_cells(input)).collect::<Decoded<_>>()?;
+        let rows = (0..count).map(|_| row.read_cells(input, &|_| true)).collect::<Decoded<_>>()?;
         Ok(Reply::rows(row.columns(), rows))
     }
 }

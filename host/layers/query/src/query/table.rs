@@ -258,6 +258,10 @@ unsafe impl VTab for Table {
         if !has_list && plan.take_order(&self.source, info) {
             info.set_order_by_consumed(true);
         }
+        if self.source.service_table.as_ref().is_some_and(|table| table.has_layout) {
+            let (column, value) = (Constraint::USED_COLUMNS, Value::UInt(info.col_used()));
+            plan.hints.push(Constraint { column, operator: Operator::Eq, value });
+        }
         info.set_idx_str(&hex::encode(plan.pack()))?;
         info.set_estimated_cost(START_COST + rows);
         info.set_estimated_rows((rows as i64).max(1));

@@ -300,3 +300,20 @@ fn random_lookups_give_the_same_rows_after_a_pass_has_gathered_them() {
         }
     }
 }
+
+#[test]
+fn the_module_returns_the_key_and_the_columns_in_use() {
+    let [shop, model] = Shop::with_model(store_of(100, 1), &[]);
+    for (sql, wanted) in [
+        ("SELECT COUNT(*) FROM items", &[0][..]),
+        ("SELECT COUNT(*) FROM owners", &[0]),
+        ("SELECT SUM(owner) FROM items WHERE label <> 'a'", &[0, 1, 4]),
+        ("SELECT * FROM owners", &[0, 1, 2]),
+    ] {
+        assert_eq!(shop.answer(sql), model.answer(sql), "{sql}");
+        for row in shop.read_rows() {
+            let present = (0..row.len()).filter(|at| row[*at] != Value::Null);
+            assert_eq!(Vec::from_iter(present), wanted, "{sql}");
+        }
+    }
+}
