@@ -30,10 +30,15 @@ pub trait EntryCells<K, V> {
 
     fn row_shape(&self, types: &mut Types) -> Shape;
 
+    /// Returns whether the table has a function `visible`.
+    fn hides_rows(&self) -> bool;
+
     fn is_visible(&self, context: &Context, key: &K, row: &V) -> bool;
 
-    /// Returns the cells of the key, and those of the row.
-    fn cells(&self, key: &K, row: &V) -> (Vec<Value>, Vec<Value>);
+    fn key_cells(&self, key: &K) -> Vec<Value>;
+
+    /// Returns a cell for each of the row's columns. One whose position is not used may be NULL.
+    fn row_cells(&self, row: &V, is_used: &dyn Fn(usize) -> bool) -> Vec<Value>;
 }
 
 /// An index, with the names and the types of its columns.
@@ -116,6 +121,14 @@ impl<K: Key, V: Codec, C: EntryCells<K, V>> SelectedTable<K, V, C> {
     }
 }
 
+/// Returns whether the statement uses a column. A host that does not tell gets all columns.
+fn is_used(constraints: &[Constraint], column: usize) -> bool {
+    match constraints.iter().find(|it| it.column == Constraint::USED_COLUMNS) {
+        Some(Constraint { value: Value::UInt(bits), .. }) => *bits & (1 << column.min(63)) != 0,
+        _ => true,
+    }
+}
+
 /// A [`SelectedTable`] of any types.
 pub trait AnyRelation {
     fn name(&self) -> &str;
@@ -183,15 +196,32 @@ impl<K: Key, V: Codec, C: EntryCells<K, V>> AnyRelation for SelectedTable<K, V, 
             page = self.rows_of(index, store, page);
         }
 
-        let is_own = Vec::from_iter(self.cells.row_columns().iter().map(|it| self.is_own(it)));
-        let entries = page.pairs.iter().map(|(key, value)| table.entry(key, value));
-        let visible = entries.filter(|(key, row)| self.cells.is_visible(context, key, row));
-        let rows = visible.map(|(key, row)| {
-            let (mut cells, fields) = self.cells.cells(&key, &row);
-            cells.extend(fields.into_iter().zip(&is_own).filter(|it| *it.1).map(|it| it.0));
-            cells
-        });
-        RelationPage { rows: rows.collect(), next: page.next }
+        let fields = self.cells.row_columns();
+        let is_own = Vec::from_iter(fields.iter().map(|field| self.is_own(field)));
+        let is_wanted = Vec::from_iter(fields.iter().map(|field| {
+            let position = columns.iter().position(|column| column.name == field.name);
+            self.is_own(field) && position.is_some_and(|at| is_used(constraints, at))
+        }));
+        let needs_row = self.cells.hides_rows() || is_wanted.contains(&true);
+
+        // The key is always among the cells, because the host tells rows apart by their cells.
+        let mut rows = Vec::with_capacity(page.pairs.len());
+        for (key, value) in &page.pairs {
+            let key = table.key(key);
+            let mut cells = Vec::with_capacity(columns.len());
+            cells.extend(self.cells.key_cells(&key));
+            if needs_row {
+                let row = table.value(value);
+                if !self.cells.is_visible(context, &key, &row) {
+                    continue;
+                }
+                let of_row = self.cells.row_cells(&row, &|field| is_wanted[field]);
+                cells.extend(of_row.into_iter().zip(&is_own).filter(|it| *it.1).map(|it| it.0));
+            }
+            cells.resize(columns.len(), Value::Null);
+            rows.push(cells);
+        }
+        RelationPage { rows, next: page.next }
     }
 
     fn check(&self, store: &dyn ReadStore, cursor: Option<&[u8]>) -> CheckPage {
