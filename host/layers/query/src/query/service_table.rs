@@ -112,7 +112,9 @@ impl ServiceTable {
             let has_all_rows = |at: &usize| !self.is_nullable(*at) || is_compared(*at);
             index.is_complete && index.columns.iter().all(has_all_rows) && has_order(&index.columns)
         };
-        let key_disturbs = is_compared(0) && !has_order(&self.key);
+        // A constraint on the key's first column, also the bound below, lets the SDK take the key.
+        let may_take_key = is_compared(0) || indexes.iter().any(|it| it.columns[0] == 0);
+        let key_disturbs = may_take_key && !has_order(&self.key);
         if !self.has_layout || key_disturbs || !indexes.iter().all(serves) {
             return None;
         }

@@ -45,6 +45,10 @@ mod declarations {
             IndexedTable::new(1, &[&BY_PRICE, &BY_OWNER, &BY_STOCK, &BY_LABEL]);
         #[table(id)]
         pub const OWNERS: Table<u32, Owner> = Table::new(6);
+        #[index(shelf, region)]
+        const BY_SHELF: Index<(u32, u32), Owner, (u32, i32)> = Index::new(8);
+        #[table(shelf, id)]
+        pub const RENTERS: IndexedTable<(u32, u32), Owner> = IndexedTable::new(7, &[&BY_SHELF]);
 
         #[query]
         fn owner(store: &dyn ReadStore, id: u32) -> Option<Owner> {
@@ -249,6 +253,16 @@ fn a_statement_that_needs_all_rows_reads_them_by_the_key() {
         let id = |row: &Vec<Value>| string(&row[0]).parse::<i32>().unwrap();
         assert!(shop.read_rows().iter().map(id).is_sorted(), "{sql}");
     }
+}
+
+#[test]
+fn an_index_that_begins_like_the_key_gives_its_rows_in_order() {
+    let mut store = MemoryStore::default();
+    for (id, region) in [(1, 9), (2, 3), (3, 5)] {
+        shop::RENTERS.put(&mut store, &(1, id), &Owner { region, name: String::new() });
+    }
+    let [shop, _] = Shop::with_model(store, &[]);
+    assert_eq!(shop.answer("SELECT id FROM renters ORDER BY shelf, region LIMIT 1"), ["2"]);
 }
 
 #[test]
