@@ -39,7 +39,7 @@ const ALL: [Layered; 7] = [
         "host/layers/clients/src/",
         "logging|faults|types|config|contract|security|outside|proto|incoming|query \
          storage|documents|wasm|state_machine|maintenance|raft|cluster access session \
-         mysql|grpc|rest http",
+         mysql|grpc|http|rest",
     ),
     of_crate(
         "host/src/",

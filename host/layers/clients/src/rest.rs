@@ -7,32 +7,25 @@
 //! expect.
 //!
 //! The server answers some requests itself: those for tokens ([`oauth`]), the questions of browsers
-//! ([`origins`]), and those for the events, the live queries and the [`openapi`] document of a
+//! ([`origins`]), and those for the events, the live queries and the OpenAPI document of a
 //! module for applications.
 //!
 //! Answers are not compressed: the documents in them are sent from memory without a copy.
 
 mod acting;
-mod answer;
 mod body;
 mod oauth;
-mod openapi;
 mod origins;
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Router;
-use axum::body::Body;
 use axum::extract::{ConnectInfo, Request, State};
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
-use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream::BoxStream;
 use quorate_wire::{Failure, Header, HttpRequest, errors};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -43,10 +36,8 @@ use crate::query::Memory;
 use crate::session::credentials::{Peer, challenged};
 use crate::session::front::Front;
 use crate::session::trace::{TimedStage, Trace};
-use crate::session::web::{self, Listener};
-use crate::session::{
-    FrontendServices, HostRoute, HttpReply, Session, WatchAnswer, WatchClient, signpost,
-};
+use crate::session::web::{self, Listener, Replied, dispatch, response_of};
+use crate::session::{FrontendServices, HttpReply, WatchClient, signpost};
 
 /// The status for clients whose address is not trusted.
 const FORBIDDEN: u16 = 403;
@@ -110,18 +101,6 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
     response
 }
 
-/// An answer, and the endless body that takes the place of its own.
-pub(crate) type Replied = (HttpReply, Option<Body>);
-
-/// Returns the response to send. `memory` pays for its body until the client has received it.
-pub(crate) fn response_of((reply, events): Replied, memory: &Arc<Memory>) -> Response {
-    let mut response = answer::response(reply, memory);
-    if let Some(events) = events {
-        *response.body_mut() = events;
-    }
-    response
-}
-
 /// Receives the whole request and lets the module answer it. After the login, `memory` is the
 /// account of the user.
 async fn reply(
@@ -168,62 +147,6 @@ async fn reply(
     };
     drop(receiving);
     dispatch(services, &mut session, module_request(parts, body), WatchClient::Application).await
-}
-
-/// Lets the host or the module answer a request that has arrived.
-pub(crate) async fn dispatch(
-    services: &dyn FrontendServices,
-    session: &mut Session,
-    request: HttpRequest,
-    client: WatchClient,
-) -> Result<Replied, Failure> {
-    if let Some(route) = HostRoute::of(&request)
-        && let Some(replied) =
-            Box::pin(own_reply(services, session, route, &request, client)).await?
-    {
-        return Ok(replied);
-    }
-    Ok((session.execute_http(request).await, None))
-}
-
-/// Answers a route of the host, unless the module answers that path itself.
-async fn own_reply(
-    services: &dyn FrontendServices,
-    session: &mut Session,
-    route: HostRoute,
-    request: &HttpRequest,
-    client: WatchClient,
-) -> Result<Option<Replied>, Failure> {
-    let began = Instant::now();
-    // The console needs the host's answer, also if the module has a route with that path.
-    let contested = if client == WatchClient::Console { None } else { Some(route) };
-    let Some(application) = session.application(request, contested).await? else {
-        return Ok(None);
-    };
-    let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
-    let of_json = |json: String| {
-        let headers = [("content-type", "application/json"), ("cache-control", "no-store")];
-        (headers.map(|(name, value)| header(name, value)).to_vec(), vec![json.into()], None)
-    };
-    let of_events = |chunks: BoxStream<'static, Bytes>| {
-        let headers = web::EVENT_STREAM_HEADERS.map(|(name, value)| header(name, value));
-        (headers.to_vec(), Vec::new(), Some(Body::from_stream(chunks.map(Ok::<_, Infallible>))))
-    };
-    let (headers, body, events) = match route {
-        HostRoute::OpenApi => {
-            session.audit_route(request, began, None);
-            of_json(openapi::document(&application, &services.config()).to_string())
-        }
-        HostRoute::Events => {
-            let chunks = session.follow(services, application, request, began).await?.into_chunks();
-            of_events(chunks.boxed())
-        }
-        HostRoute::Watch => match session.watch(services, (application, client), request, began)? {
-            WatchAnswer::Opened(chunks) => of_events(chunks),
-            WatchAnswer::Changed(json) => of_json(json),
-        },
-    };
-    Ok(Some((HttpReply { status: 200, headers, body }, events)))
 }
 
 /// Returns the request as the module gets it: without the password or token of the client.

@@ -1,4 +1,4 @@
-//! Connections and access of HTTP clients, for all HTTP servers.
+//! Connections, access and answers of HTTP clients, for all HTTP servers.
 //!
 //! A client is admitted by its address, as with MySQL and gRPC. Then it logs in: see
 //! [`credentials`](super::credentials).
@@ -12,6 +12,10 @@
 //!   contain the page's own address in the header `Origin`.
 //!
 //! So a request is only answered if both headers contain known names of a frontend.
+
+mod answer;
+mod dispatch;
+mod openapi;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -27,6 +31,7 @@ use futures_util::stream::BoxStream;
 use reqwest::Url;
 use tokio::net::TcpListener;
 
+pub(crate) use self::dispatch::{Replied, dispatch, response_of};
 use super::credentials::Peer;
 use super::{FrontendServices, incoming, incoming_within};
 use crate::config::networks::Trusted;

@@ -16,8 +16,8 @@ use super::modules::{self, ModuleChoice};
 use crate::access::Login;
 use crate::http::{Services, refusal};
 use crate::query::Held;
-use crate::rest::{self, Replied};
 use crate::session::credentials::Peer;
+use crate::session::web::{self, Replied};
 use crate::session::{FrontendServices, PACKET_BYTES_MAX, Verdict, WatchClient};
 use crate::types::EventPosition;
 
@@ -62,7 +62,7 @@ pub(super) async fn call(
     reply
         .headers
         .retain(|header| ANSWER_HEADERS.iter().any(|it| header.name.eq_ignore_ascii_case(it)));
-    rest::response_of((reply, events), &memory)
+    web::response_of((reply, events), &memory)
 }
 
 async fn run(
@@ -76,7 +76,7 @@ async fn run(
     request.body = receive(body, PACKET_BYTES_MAX).await?.into();
     let mut held = Held::none(session.memory());
     held.resize(request.body.len())?;
-    rest::dispatch(services, &mut session, request, WatchClient::Console).await
+    web::dispatch(services, &mut session, request, WatchClient::Console).await
 }
 
 fn passed_headers(headers: &HeaderMap) -> Vec<Header> {
