@@ -39,9 +39,16 @@ pub(super) async fn call(
     // refuses and records a user who lacks the privilege.
     let sessions = services.sessions();
     let api = modules::find(sessions, &login.caller, &module).ok().and_then(|found| found.api);
-    if api.is_none_or(|api| api.calls.is_empty() || !api.has_idempotency_keys) {
+    let Some(api) = api.filter(|api| !api.calls.is_empty()) else {
         let reason = format!("'{module}' is no active service. SHOW MODULES lists all modules");
         return refusal(StatusCode::NOT_FOUND, &reason);
+    };
+    if !api.has_idempotency_keys {
+        let reason = format!(
+            "'{module}' takes no idempotency keys, so a call from the console could run twice. \
+             Call it at rest_port"
+        );
+        return refusal(StatusCode::BAD_REQUEST, &reason);
     }
 
     let memory = Arc::clone(&sessions.memory_of(login.caller.id).account);
