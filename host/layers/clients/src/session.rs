@@ -329,6 +329,12 @@ impl Session {
         self.store("wait_lsn", Value::from(wait_lsn.to_string()));
     }
 
+    /// Gives the session all rows, and times in UTC, whatever `SET GLOBAL` has chosen.
+    pub(crate) fn reset_result_options(&mut self) {
+        self.store("time_zone", Value::from("UTC"));
+        self.store("sql_select_limit", Value::UInt(u64::MAX));
+    }
+
     /// Returns how long the client may be idle.
     pub fn idle_timeout(&self) -> Duration {
         Duration::from_secs(self.values.unsigned("wait_timeout"))

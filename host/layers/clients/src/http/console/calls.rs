@@ -203,6 +203,11 @@ async fn execute(
         Some(state) => session.resume(state, seen).await?,
         None => session.set_options(Consistency::Auto, STATEMENT_TIMEOUT, seen),
     }
+    // A page computes with its rows. The SQL editor and Python get what a MySQL client gets.
+    if asked.session.is_none() && !asked.typed {
+        session.reset_result_options();
+    }
+
     for setting in &asked.settings {
         session.execute(setting).await?;
     }

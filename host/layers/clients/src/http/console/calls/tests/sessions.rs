@@ -57,6 +57,22 @@ impl Editor {
 }
 
 #[tokio::test]
+async fn a_page_reads_in_utc_and_the_editor_and_python_in_the_zone_of_the_cluster() {
+    let mut editor = Editor::new();
+    editor.script("SET GLOBAL time_zone = '+02:00'").await;
+    let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None, is_exposed: false };
+    for (body, zone) in [
+        (r#"{"statement": "SELECT 1"}"#, "UTC"),
+        (r#"{"statement": "SELECT 1", "session": ""}"#, "+02:00"),
+        (r#"{"statement": "SELECT 1", "typed": true}"#, "+02:00"),
+    ] {
+        run(&editor.fake.frontend(1), &peer, root(), Body::from(body)).await.unwrap();
+        let scope = editor.fake.scopes.lock().last().cloned().unwrap();
+        assert_eq!(scope.system_variables["time_zone"], Value::from(zone), "{body}");
+    }
+}
+
+#[tokio::test]
 async fn a_variable_is_evaluated_once_and_keeps_its_type() {
     let mut editor = Editor::new();
     editor.script("SET @n = (SELECT 1), @large = 18446744073709551615").await;
