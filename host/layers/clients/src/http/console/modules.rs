@@ -35,6 +35,7 @@ pub(super) async fn list(
         "has_catalog": catalog.is_some(),
         "catalog_too_old": catalog.and_then(|catalog| catalog.too_old.as_deref()),
         "has_catalog_pages": lake::HAS_PAGES,
+        "is_upgrade_waiting": services.status().waiting.text().is_some(),
         "modules": listed.map(summary).collect::<Value>(),
     }))
 }
