@@ -132,10 +132,11 @@ pub fn position(text: &str) -> Option<(u64, u64)> {
 }
 
 /// Reads a date or a time of RFC 3339 as microseconds since 1970. Without an offset, it is in UTC.
-/// A query turns the `+` of an offset into a blank.
+/// A query turns the `+` of an offset into a blank. The console shows a time with ` UTC`.
 pub fn time(text: &str) -> Option<u64> {
     const DATE_BYTES: usize = "2026-12-01T".len();
-    let text = text.strip_suffix(['Z', 'z']).unwrap_or(text);
+    let zones = ["Z", "z", " UTC", " utc"];
+    let text = zones.into_iter().find_map(|zone| text.strip_suffix(zone)).unwrap_or(text);
     let sign = text.get(DATE_BYTES..).and_then(|clock| clock.find(['+', '-', ' ']));
     let (local, offset) = text.split_at(sign.map_or(text.len(), |at| DATE_BYTES + at));
     let (whole, fraction) = local.split_once(['.', ',']).unwrap_or((local, ""));
@@ -173,6 +174,7 @@ mod tests {
         for text in [
             "2026-01-01T12:00:00Z",
             "2026-01-01 12:00:00",
+            "2026-01-01 12:00:00 UTC",
             "2026-01-01T13:30:00+01:30",
             "2026-01-01T13:00:00 01:00",
             "2026-01-01T07:00:00.000-05:00",
