@@ -105,7 +105,7 @@ pub fn scan(
     let (mut rows, mut next, mut seen) = (Vec::new(), page.next, BTreeMap::new());
     let object = filter::text(constraints, Some(OBJECT_AT));
     for (_, value) in page.pairs {
-        let change = Change::unpack(&value).expect("stored values decode");
+        let mut change = Change::unpack(&value).expect("stored values decode");
         // All further changes are older.
         if change.at.lsn < lower_bound(constraints, LSN_AT) {
             next = None;
@@ -115,14 +115,21 @@ pub fn scan(
         // A table keeps its id when it moves to another database, and its privileges go with it.
         let on = change.on;
         let is_same = |other: &Securable| (other.catalog, other.object) == (on.catalog, on.object);
-        if !object.admits(&change.object) || wanted.is_some_and(|all| !all.iter().any(is_same)) {
+        let is_wanted = wanted.is_none_or(|all| all.iter().any(is_same));
+        if !is_wanted || access.is_full() && !object.admits(&change.object) {
             continue;
         }
-        let (is_seen, current_name) = seen.entry(on).or_insert_with(|| match locate(on) {
-            Some((now, name)) if access.sees(now) => (true, Some(name)),
-            _ => (access.sees(on), None),
+        let (sees_old_place, current_name) = seen.entry(on).or_insert_with(|| {
+            let located = locate(on).filter(|(now, _)| access.sees(*now));
+            (access.sees(on), located.map(|(_, name)| name))
         });
-        if *is_seen {
+
+        // The old name could show a database that the caller may not see.
+        if !*sees_old_place {
+            let Some(name) = current_name else { continue };
+            change.object.clone_from(name);
+        }
+        if object.admits(&change.object) {
             rows.push(row(change, current_name.clone()));
         }
     }

@@ -182,7 +182,9 @@ fn the_changes_of_a_moved_table_follow_its_privileges() {
         "REVOKE SELECT ON ALL TABLES IN DATABASE lake.shop FROM jack",
         "GRANT SELECT ON TABLE lake.attic.old TO jack",
     ]);
-    assert_eq!(changes_of(&client, "lake.attic.old").len(), 3);
+    let history = ["rename", "append", "create table"];
+    let without_old_name = history.map(|action| format!("{action} lake.attic.old lake.attic.old"));
+    assert_eq!(changes_of(&client, "lake.attic.old"), without_old_name);
 }
 
 #[test]
