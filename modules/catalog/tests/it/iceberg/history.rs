@@ -263,6 +263,18 @@ fn history_and_refs_follow_branches_rollbacks_moments_and_restores() {
 }
 
 #[test]
+fn a_rollback_with_a_condition_takes_back_no_later_commit() {
+    let mut client = filled();
+    client.done("POST", ORDERS, &accident());
+    for outdated in [1, -1] {
+        let refusal = client.harness.text(&format!("{} IF SNAPSHOT {outdated}", back_to(1)));
+        assert_eq!(refusal.unwrap_err().code, 1020);
+    }
+    client.run_as_root(&[&format!("{} IF SNAPSHOT 2", back_to(1))]);
+    assert_eq!(told(&client, &["action", "previous-id"]), json!(["rollback", 2]));
+}
+
+#[test]
 fn a_rollback_needs_the_privilege_the_consent_of_rules_and_the_files() {
     let (mut client, mut lost) = (Client::with_table(), append(Some(1), 2));
     let list = format!("{}/metadata/lost.avro", client.get(ORDERS).text("/metadata/location"));

@@ -34,8 +34,8 @@ pub fn evaluate(
         return Ok(None);
     }
 
-    if let Some((table, id)) = rollback::parse(blanked)? {
-        return change(scope, table.catalog.as_deref(), |lake| lake.roll_back(&table, id));
+    if let Some((table, wanted)) = rollback::parse(blanked)? {
+        return change(scope, table.catalog.as_deref(), |lake| lake.roll_back(&table, wanted));
     }
 
     // The ordinary route reports a syntax error.

@@ -1,5 +1,5 @@
 //! `ALTER TABLE orders EXECUTE rollback_to_snapshot(4711)`, which makes an earlier snapshot the
-//! current one.
+//! current one. With `IF SNAPSHOT 4712`, it fails if another snapshot is current by then.
 //!
 //! The router calls [`evaluate`], and `branches.rs` serves the statement on a branch. The statement
 //! becomes the commit that an engine would send, so the same privileges, commit rules and advisory
@@ -19,23 +19,34 @@ use crate::shared::sql::Scope;
 use crate::state::command::{Client, Command};
 use crate::state::model::Kind;
 
+/// The id that stands for no snapshot, as in Iceberg's metadata.
+const NO_SNAPSHOT: i64 = -1;
+
+/// The snapshots that a rollback names.
+#[derive(Clone, Copy)]
+pub(super) struct Rollback {
+    id: i64,
+    /// The snapshot that must be the current one.
+    expected: Option<i64>,
+}
+
 /// Evaluates a rollback. Returns `None` for any other statement.
 ///
 /// # Errors
 /// Fails if the table lacks the snapshot, if the caller lacks `UPDATE`, or if a rule objects.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
-    let Some((name, id)) = parse(text)? else { return Ok(None) };
+    let Some((name, rollback)) = parse(text)? else { return Ok(None) };
     let catalog = scope.catalog_name(name.catalog.as_deref());
     // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     if catalog.eq_ignore_ascii_case(CATALOG) {
         let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");
         return Err(Failure::of(errors::UNSUPPORTED, message));
     }
-    Lake::open(scope, catalog)?.roll_back(&name, id).map(Some)
+    Lake::open(scope, catalog)?.roll_back(&name, rollback).map(Some)
 }
 
-/// Returns the table and the snapshot of a rollback, or `None` for any other statement.
-pub(super) fn parse(text: &str) -> Result<Option<(ObjectName, i64)>, Failure> {
+/// Returns the table and the snapshots of a rollback, or `None` for any other statement.
+pub(super) fn parse(text: &str) -> Result<Option<(ObjectName, Rollback)>, Failure> {
     let tokens = &mut Tokens::new(text);
     let Some(name) = table_name(tokens) else { return Ok(None) };
     tokens.expect("(")?;
@@ -43,8 +54,9 @@ pub(super) fn parse(text: &str) -> Result<Option<(ObjectName, i64)>, Failure> {
     let _is_named = tokens.accept("snapshot_id =>") || tokens.accept("snapshot_id =");
     let id = tokens.number()?;
     tokens.expect(")")?;
+    let expected = if tokens.accept("IF SNAPSHOT") { Some(tokens.number()?) } else { None };
     tokens.end()?;
-    Ok(Some((name, id)))
+    Ok(Some((name, Rollback { id, expected })))
 }
 
 /// Reads the statement up to the name of the procedure.
@@ -68,7 +80,7 @@ impl Lake<'_> {
     pub(super) fn roll_back(
         &self,
         name: &ObjectName,
-        id: i64,
+        Rollback { id, expected }: Rollback,
     ) -> Result<Evaluation<Command>, Failure> {
         self.check_seen()?;
         let object = self.object(name)?;
@@ -78,6 +90,14 @@ impl Lake<'_> {
         }
         let on = object.securable(self.warehouse.id);
         self.scope.access().check(ObjectPrivilege::Update, on, &object.name)?;
+
+        // The commit below asserts this snapshot, so the condition holds until it is applied.
+        if expected.is_some_and(|expected| expected != object.current.unwrap_or(NO_SNAPSHOT)) {
+            let table = &object.name;
+            let message =
+                format!("{table} has another current snapshot by now. See `{table}$snapshots`");
+            return Err(Failure::of(errors::CONFLICT, message));
+        }
         if object.current == Some(id) {
             return Ok(Evaluation::Reply(Reply::done()));
         }
