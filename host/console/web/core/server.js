@@ -12,8 +12,6 @@ const [DENIED, POSITION_GONE] = [5203, 1789];
 const UNKNOWN_DATABASE = 1049;
 /** The error for what the catalog does not do. */
 const UNSUPPORTED = 1235;
-/** The pages show times in UTC, in which no hour comes twice, whatever zone the cluster has. */
-const IN_UTC = "SET time_zone = 'UTC'";
 /** The statuses by which a proxy says that it got no answer from the frontend. */
 const UNANSWERED = [502, 504];
 
@@ -277,26 +275,15 @@ export function objects({ columns, rows }) {
 }
 
 /**
- * Runs a statement that changes nothing.
+ * Runs a statement that changes nothing. As each answer to a page, its answer has times in UTC.
  * @param {string} statement
  * @param {AbortSignal} [signal]
  */
-export const read = (statement, signal) =>
-  run(statement, { settings: [IN_UTC], repeatable: true, signal });
+export const read = (statement, signal) => run(statement, { repeatable: true, signal });
 
 /**
- * Works as {@link read}, and returns each row as an object.
+ * Returns the rows of a statement that changes nothing, each as an object.
  * @param {string} statement
  * @param {AbortSignal} [signal]
  */
 export const rows = async (statement, signal) => objects(await read(statement, signal));
-
-/**
- * Works as {@link rows}, but no global `sql_select_limit` cuts the answer.
- * @param {string} query
- * @param {AbortSignal} signal
- */
-export async function allRows(query, signal) {
-  const settings = [IN_UTC, `SET sql_select_limit = ${2n ** 64n - 1n}`];
-  return objects(await run(query, { settings, repeatable: true, signal }));
-}

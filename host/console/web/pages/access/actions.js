@@ -1,7 +1,7 @@
 // The dialogs that change users, roles, grants and tokens.
 
 import { basic, logIn } from "../../core/login.js";
-import { allRows, objects, rows, run, session } from "../../core/server.js";
+import { objects, rows, run, session } from "../../core/server.js";
 import { name, statements, strings, text, whole } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
@@ -93,8 +93,8 @@ const userNames = async () =>
  */
 export async function loadRoles(signal) {
   const [edges, choices] = await Promise.all([
-    allRows("SELECT * FROM sys.role_edges WHERE TO_USER IS NOT NULL", signal),
-    allRows("SELECT * FROM sys.default_roles", signal),
+    rows("SELECT * FROM sys.role_edges WHERE TO_USER IS NOT NULL", signal),
+    rows("SELECT * FROM sys.default_roles", signal),
   ]);
   const holders = edges.map((edge) => accountOf(edge.TO_USER));
   const chosen = new Map(choices.map((row) => [accountOf(row.USER), listed(row.ROLES)]));

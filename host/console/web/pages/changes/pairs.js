@@ -1,6 +1,6 @@
 // Finds the databases, tables and views that differ between two states of a catalog.
 
-import { allRows, rows } from "../../core/server.js";
+import { rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { atMoment, named } from "../lake/names.js";
 
@@ -37,7 +37,7 @@ export const nameOf = (side) => side?.names.slice(1).join(".") ?? "";
  */
 async function tablesAt(catalog, where, signal) {
   const from = name(catalog, "information_schema", "iceberg_tables");
-  const found = await allRows(`SELECT * FROM ${from} ${where}`, signal);
+  const found = await rows(`SELECT * FROM ${from} ${where}`, signal);
   return found.map((row) => ({ names: [catalog, row.TABLE_SCHEMA, row.TABLE_NAME], row }));
 }
 
@@ -77,7 +77,7 @@ const pair = (old, fresh) => ({
  */
 export async function pairs(catalogs, signal) {
   const statement = `SHOW CHANGED OBJECTS FROM ${name(catalogs[0])} TO ${name(catalogs[1])}`;
-  const told = await allRows(statement, signal);
+  const told = await rows(statement, signal);
   const tables = (await Promise.all(catalogs.map((one) => tablesAt(one, "", signal)))).flat();
   const byNames = new Map(tables.map((side) => [JSON.stringify(side.names), side]));
   const sideOf = (/** @type {string[]} */ ...[catalog, namespace, table]) => {
