@@ -57,8 +57,8 @@ session.watch(() => session.value || running.value?.abort());
 
 /** Ends when the session is in its first catalog. */
 let beginning = /** @type {Promise<void> | undefined} */ (undefined);
-/** The pages for the catalog, if the session began while it was active. */
-let sessionLake = /** @type {Offer["lake"]} */ (undefined);
+/** True if the session began while the catalog was active. */
+let hadCatalog = false;
 
 /**
  * Returns statements that the active modules and the host answer.
@@ -74,8 +74,9 @@ function examples({ lake, modules }) {
 /**
  * Runs statements up to the first error.
  * @param {string[]} all
+ * @param {Offer["lake"]} lake
  */
-async function runAll(all) {
+async function runAll(all, lake) {
   const stop = new AbortController();
   running.set(stop);
   outcome.set(NOTHING_RUN);
@@ -92,7 +93,7 @@ async function runAll(all) {
       const last = options.carried.value;
       const ways =
         isUnsupported(error) &&
-        (await sessionLake?.editor.waysToRows(statement, last, stop.signal).catch(() => null));
+        (await lake?.editor.waysToRows(statement, last, stop.signal).catch(() => null));
       const cause = stop.signal.aborted ? "Stopped. A change may still take effect." : error;
       outcome.set({ ...outcome.value, error: errorCard(all, at, cause, ways) });
       break;
@@ -154,9 +155,9 @@ function errorCard(all, at, error, ways) {
 /** @param {import("../main.js").Place} place */
 export function Editor({ query, user, offer }) {
   // Without the catalog, a session could not leave the catalog that it is in.
-  if (owner !== user || sessionLake !== offer.lake) {
+  if (owner !== user || hadCatalog !== offer.hasCatalog) {
     if (owner !== user) [draft.value, outcome.value] = ["", NOTHING_RUN];
-    [owner, sessionLake, carried] = [user, offer.lake, new Shared(NEW_SESSION)];
+    [owner, hadCatalog, carried] = [user, offer.hasCatalog, new Shared(NEW_SESSION)];
     // After a failure the editor begins in no catalog, as each other client does.
     beginning = offer.lake?.editor.begin(carried, AbortSignal.timeout(BEGIN_MS)).catch(() => {});
   }
@@ -186,9 +187,9 @@ export function Editor({ query, user, offer }) {
     if (!hasSecret(script) && script.length <= SCRIPT_CHARS_MAX) {
       keep([script, ...history.filter((one) => one !== script)].slice(0, HISTORY_MAX));
     }
-    if (!all.some(destroys)) return runAll(all);
+    if (!all.some(destroys)) return runAll(all, offer.lake);
     const statement = () => all.filter(destroys).join(";\n");
-    const act = async () => void runAll(all);
+    const act = async () => void runAll(all, offer.lake);
     ask({ title: "This takes something away", verb: "Run", destroys: true, statement, act });
   };
   const press = (/** @type {KeyboardEvent} */ event) => {
