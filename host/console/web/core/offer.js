@@ -60,6 +60,17 @@ import { useRef } from "./view.js";
 const LEFT_OUT = "The Iceberg catalog is active, but this build of Quorate has no pages for it.";
 const NOT_LOADED = "The pages for the Iceberg catalog could not be loaded. Load this page again.";
 
+const UNFINISHED =
+  "The upgrade is not finished. This works once an operator has run quorate upgrade.";
+
+/** True while the cluster has the level or the catalog of an earlier release. */
+let isUpgradeWaiting = false;
+
+/** Throws until an upgrade is finished. Call it before you use what the last release lacks. */
+export function checkUpgraded() {
+  if (isUpgradeWaiting) throw new Error(UNFINISHED);
+}
+
 /**
  * @param {Offer | undefined} last its descriptions are used again
  * @param {AbortSignal} signal
@@ -67,6 +78,7 @@ const NOT_LOADED = "The pages for the Iceberg catalog could not be loaded. Load 
  */
 async function load(last, signal) {
   const listing = await call("console/modules", { signal });
+  isUpgradeWaiting = listing.is_upgrade_waiting;
   const describe = async (/** @type {{name: string, digest: string}} */ { name, digest }) => {
     const path = `console/description?${new URLSearchParams({ module: name })}`;
     const known = last?.modules.find((module) => module.digest === digest);

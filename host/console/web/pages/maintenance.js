@@ -2,6 +2,7 @@
 
 import { bytes, count, counted } from "../core/format.js";
 import { LIVE_MS, useLoad, useRows } from "../core/load.js";
+import { checkUpgraded } from "../core/offer.js";
 import { may } from "../core/rights.js";
 import { objects, rows } from "../core/server.js";
 import { name, text, whole } from "../core/sql.js";
@@ -183,10 +184,16 @@ async function countsOf(signal) {
   return [...counts, ...own.filter((row) => !counts.some((one) => one.Catalog === row.Catalog))];
 }
 
+/** @param {AbortSignal} signal */
+function statusOf(signal) {
+  checkUpgraded();
+  return rows("SELECT Paused FROM quorate.maintenance_status", signal);
+}
+
 export function Maintenance() {
   const from = "SELECT * FROM quorate.maintenance";
   const counts = useLoad("counts", countsOf, 2 * LIVE_MS);
-  const status = useRows("SELECT Paused FROM quorate.maintenance_status", LIVE_MS);
+  const status = useLoad("status", statusOf, LIVE_MS);
   const open = useRows(
     `${from} WHERE State NOT IN ('DONE', 'FAILED') ORDER BY DueTime LIMIT ${ROWS_MAX}`,
     3 * LIVE_MS,

@@ -2,6 +2,7 @@
 
 import { bytes, count, zoned } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
+import { checkUpgraded } from "../core/offer.js";
 import { may } from "../core/rights.js";
 import { link } from "../core/route.js";
 import { call, isDenied, objects, read } from "../core/server.js";
@@ -207,15 +208,10 @@ function actionsOf(row, all, noWayBack) {
   const [id, isBeside] = [idOf(row), row.Kind === "beside"];
   const place = isBeside ? ` ${text(row.Name)}` : "";
   const denial = !may("PLUGIN") && NEEDS_PLUGIN;
-  /** @type {(verb: string, statement: string, words: Partial<Action>) => View} */
+  /** @type {(verb: string, statement: () => string, words: Partial<Action>) => View} */
   const ending = (verb, statement, words) => {
-    const action = { title: `${verb} ${id}?`, verb, destroys: true, done: "Done", ...words };
-    return button(
-      verb,
-      () => ask({ ...action, statement: () => statement }),
-      "small danger",
-      denial,
-    );
+    const action = { title: `${verb} ${id}?`, verb, destroys: true, done: "Done", statement };
+    return button(verb, () => ask({ ...action, ...words }), "small danger", denial);
   };
   const rollBack = () =>
     ask({
@@ -227,14 +223,14 @@ function actionsOf(row, all, noWayBack) {
       plan,
       done: "The previous module is active",
     });
-  const retire = ending("Retire", `RETIRE MODULE ${text(id)}`, {
+  const retire = ending("Retire", () => `RETIRE MODULE ${text(id)}`, {
     loss: () => "Its file is removed from all frontends, so no rollback can go to this version.",
   });
   if (row.State === "RETIRED") return [];
   if (row.Kind === "rule") return [retire];
   if (row.State === "SCHEDULED")
     return [
-      ending("Call off", `CANCEL MODULE ACTIVATION${place}`, { text: "It stays installed." }),
+      ending("Call off", () => `CANCEL MODULE ACTIVATION${place}`, { text: "It stays installed." }),
     ];
   if (row.State === "INSTALLED") {
     return [
@@ -243,7 +239,11 @@ function actionsOf(row, all, noWayBack) {
       retire,
     ];
   }
-  const stop = ending("Deactivate", `DEACTIVATE MODULE${place} FROM ${text(id)}`, {
+  const deactivation = () => {
+    checkUpgraded();
+    return `DEACTIVATE MODULE${place} FROM ${text(id)}`;
+  };
+  const stop = ending("Deactivate", deactivation, {
     loss: () => "Its clients fail from then on. Its rows stay.",
   });
   return [button("Roll back…", rollBack, "small", denial || noWayBack), isBeside && stop];

@@ -177,7 +177,7 @@ export function Change({ lsn, object = "" }) {
   // A point in time has the databases, tables and views of Iceberg catalogs.
   const hasMoments = /^\w+\./.test(object) && !object.startsWith(`${INTERNAL}.`);
   const main = state.data?.findLast((one) => details(one)["old-name"]) ?? state.data?.[0];
-  const actions = main?.CurrentName.includes(".") && html`<${OpenButton} change=${main} />`;
+  const actions = main?.CurrentName?.includes(".") && html`<${OpenButton} change=${main} />`;
   const note = main && summary(main, tags);
   return [
     head({ title: object, path: [["Changes", link(["changes"])]], note, actions }),

@@ -2,6 +2,7 @@
 
 import { count, counted } from "../../core/format.js";
 import { LIVE_MS, useLoad } from "../../core/load.js";
+import { checkUpgraded } from "../../core/offer.js";
 import { link } from "../../core/route.js";
 import { lsnOf, objects, read, rows } from "../../core/server.js";
 import { containing, name } from "../../core/sql.js";
@@ -132,8 +133,10 @@ export function Feed({ size, isFixed, exactly, object, user }) {
   const linesOf = exactly || object ? unfolded : folded;
   const state = useLoad(
     JSON.stringify([conditions, limit]),
-    (signal, /** @type {Latest | undefined} */ last) =>
-      latest({ conditions, limit, linesOf }, last, signal),
+    (signal, /** @type {Latest | undefined} */ last) => {
+      if (exactly || object) checkUpgraded();
+      return latest({ conditions, limit, linesOf }, last, signal);
+    },
     LIVE_MS,
   );
   const tags = useTags(state.data?.changes ?? []);

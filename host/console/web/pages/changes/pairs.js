@@ -159,9 +159,9 @@ export async function branchNamed(catalog, branch, signal) {
 
 /**
  * Returns the clause that ties a statement to the version that the page has shown.
- * @param {string} [version] the catalog of the last release has none for restores and rules
+ * @param {string} version
  */
-export const ifVersion = (version) => (version ? ` IF VERSION ${text(version)}` : "");
+export const ifVersion = (version) => ` IF VERSION ${text(version)}`;
 
 /**
  * Tells whether a table has lost all rows by its metadata, whose numbers can be estimates.

@@ -2,6 +2,7 @@
 
 import { count, counted, pointInTime, zoned } from "../../core/format.js";
 import { LIVE_MS, useLoad, useRows } from "../../core/load.js";
+import { checkUpgraded } from "../../core/offer.js";
 import { may, TO_RESTORE } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
@@ -79,7 +80,7 @@ async function plan(statement, states, signal) {
       (impossible && `${impossible.Object} cannot be restored: ${impossible.Details}`) ||
       (all.length === 0 && "Nothing would change."),
     losses: all.flatMap(lossOf),
-    statement: statement + ifVersion(all[0]?.Version),
+    statement: all[0] && statement + ifVersion(all[0].Version),
   };
 }
 
@@ -113,6 +114,7 @@ export async function restore(names, moment) {
     verb: "Restore",
     fields,
     statement: (values) => {
+      checkUpgraded();
       const all = values.database ? [catalog, values.database] : names;
       return `RESTORE ${kindOf(all)} ${name(...all)} TO ${text(pointInTime(values.moment))}`;
     },

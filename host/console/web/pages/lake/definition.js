@@ -1,6 +1,7 @@
 // Properties, rules and privileges of a catalog, a database or a table.
 
 import { useLoad } from "../../core/load.js";
+import { checkUpgraded } from "../../core/offer.js";
 import { may } from "../../core/rights.js";
 import { isDenied, Refusal, read, rows } from "../../core/server.js";
 import { name, properties, propertiesOf, strings, text } from "../../core/sql.js";
@@ -71,20 +72,15 @@ export const setting = (names, key, value) =>
   `ALTER ${kindOf(names)} ${name(...names)} SET ${properties({ [key]: value })}`;
 
 /**
- * Reads the present value of a property, and returns a plan that replaces only that value.
+ * Returns the statement that sets a built-in rule only if it still has its present value.
  * @param {string[]} names
  * @param {string} key
  * @param {string} value
- * @param {AbortSignal} signal
- * @param {string} [present] the value, if the caller has read it
+ * @param {string} present
  */
-export async function replacing(names, key, value, signal, present) {
-  const basis = present ?? new Map(propertiesOf(await definition(names, signal))).get(key) ?? "";
-  // Only rules have a condition in SQL, and the catalog of the last release has none.
-  const { columns } = await read("SELECT * FROM quorate.commit_rules LIMIT 0", signal);
-  const hasCondition = key.startsWith("rule.") && columns.some((one) => one.name === "Version");
-  const condition = hasCondition ? ` IF ${properties({ [key]: basis })}` : "";
-  return { basis, statement: setting(names, key, value) + condition };
+export function replacingRule(names, key, value, present) {
+  checkUpgraded();
+  return `${setting(names, key, value)} IF ${properties({ [key]: present })}`;
 }
 
 /**
@@ -107,13 +103,16 @@ export function setProperty(names, key, value, words) {
       return setting(names, values.key, values.value);
     },
     plan: async (_, signal, values) => {
-      const plan = await replacing(names, values.key, values.value, signal);
-      const isKnown = plan.basis === "" || (values.key === key && plan.basis === value);
-      const losses = isKnown ? [] : [`The present value is replaced: ${plan.basis}`];
-      if (values.key === "history.retention" && plan.basis) {
-        losses.push(`A retention below ${plan.basis} gives up the older points in time for good.`);
+      const present = new Map(propertiesOf(await definition(names, signal))).get(values.key) ?? "";
+      const isKnown = present === "" || (values.key === key && present === value);
+      const losses = isKnown ? [] : [`The present value is replaced: ${present}`];
+      if (values.key === "history.retention" && present) {
+        losses.push(`A retention below ${present} gives up the older points in time for good.`);
       }
-      return { ...plan, losses };
+
+      // Only rules have a condition in SQL.
+      if (!values.key.startsWith("rule.")) return { losses, basis: present };
+      return { losses, statement: replacingRule(names, values.key, values.value, present) };
     },
     done: "The property was set",
   });
@@ -130,7 +129,7 @@ export function removeRule(names, key, value) {
     text: `The setting ${value} ends. A setting of the database or catalog around it applies again.`,
     verb: "Remove rule",
     destroys: true,
-    statement: () => `${setting(names, key, "")} IF ${properties({ [key]: value })}`,
+    statement: () => replacingRule(names, key, "", value),
     done: "The rule was removed",
   });
 }

@@ -2,6 +2,7 @@
 
 import { count, zoned } from "../../core/format.js";
 import { LIVE_MS, useRows } from "../../core/load.js";
+import { checkUpgraded } from "../../core/offer.js";
 import { may } from "../../core/rights.js";
 import { objects, rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
@@ -10,7 +11,7 @@ import { ask, report } from "../../parts/ask.js";
 import { badge, button, card, loaded, mono, muted, notice, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { ifVersion } from "../changes/pairs.js";
-import { builtInRules, replacing, setting } from "../lake/definition.js";
+import { builtInRules, replacingRule, setting } from "../lake/definition.js";
 import { kindOf } from "../lake/names.js";
 import { OF_METADATA, OF_ROWS, rowCheck } from "../rules/kinds.js";
 
@@ -161,7 +162,7 @@ async function planBuiltIn(names, key, value, signal) {
         ? "only warns, and refuses nothing"
         : "refuses, and no longer just warns";
     return {
-      ...(await replacing(names, key, both, signal, own)),
+      statement: replacingRule(names, key, both, own),
       view: notice(
         "info",
         `The check ${old.what} of ${present?.on} stays. New rows must pass both.`,
@@ -179,7 +180,7 @@ async function planBuiltIn(names, key, value, signal) {
     "A check of rows has no dry run. On a table, the statement warns if present rows break it.";
   const replaces = present && present.value !== value;
   return {
-    ...(await replacing(names, key, value, signal, own)),
+    statement: replacingRule(names, key, value, own),
     view: OF_ROWS.has(key) ? notice("info", words) : html`<${FirstFindings} check=${check} />`,
     losses: replaces
       ? [`The setting ${present.value} of ${present.on} no longer applies here.`]
@@ -259,6 +260,7 @@ async function change(row) {
     verb: "Change rule",
     fields: await bindingFields(() => kind, row),
     statement: (values) => {
+      checkUpgraded();
       const { using, rest } = clauses(kind, values, row);
       return `ALTER COMMIT RULE ${name(row.Name)} ${using} ${rest}${ifVersion(row.Version)}`;
     },
@@ -273,7 +275,10 @@ function drop(row) {
     title: `Drop the rule ${row.Name}?`,
     loss: () => `The rule and its settings are gone, and it no longer guards ${row.Object}.`,
     verb: "Drop rule",
-    statement: () => `DROP COMMIT RULE ${name(row.Name)}${ifVersion(row.Version)}`,
+    statement: () => {
+      checkUpgraded();
+      return `DROP COMMIT RULE ${name(row.Name)}${ifVersion(row.Version)}`;
+    },
     done: "The rule was dropped",
   });
 }
