@@ -186,10 +186,9 @@ function Grants({ grantee, user, fixed, offer }) {
   const againstPrivileges = fixed || (!mayGrantAny() && "You have no privilege to pass on.");
   const revoke = (/** @type {Row} */ { Grants, Catalog }) => {
     const { role, revoke: statement } = granted(Grants);
-    const settings = Catalog ? [`SET CATALOG ${name(Catalog)}`] : [];
+    const script = Catalog ? `SET CATALOG ${name(Catalog)};\n${statement}` : statement;
     const title = `Revoke ${role ? `the role ${role}` : "this grant"}?`;
-    const act = () =>
-      remove(title, "It ends with the next statement of each client.", statement, { settings });
+    const act = () => remove(title, "It ends with the next statement of each client.", script);
     const isLast = role === "root" && user?.account === account("root", "%");
     const obstacle = role
       ? (isLast && "The user root keeps this role.") ||
@@ -251,8 +250,7 @@ function Grantee({ path: [kind, one, host = "%"], own, offer }) {
   const words = isUser
     ? "Its grants and tokens go with it, and its sessions end."
     : "Its users lose its privileges.";
-  const drop = () =>
-    remove(`Drop ${one}?`, words, `DROP ${quoted}`, { after: link(["access", kind]) });
+  const drop = () => remove(`Drop ${one}?`, words, `DROP ${quoted}`, link(["access", kind]));
 
   const state = useLoad(quoted, async (signal) => {
     if (!isUser) return null;

@@ -6,6 +6,7 @@
 import { edits, useLoad, useSettled } from "../core/load.js";
 import { route } from "../core/route.js";
 import { Refusal, read, reason, run, session } from "../core/server.js";
+import { statements } from "../core/sql.js";
 import {
   html,
   onText,
@@ -64,8 +65,7 @@ export const CONFLICT = 1020;
  * @property {boolean} [destroys]
  * @property {Field[]} [fields]
  * @property {(values: Values) => string | false} [loss] what the user has to accept first
- * @property {(values: Values) => string} [statement] throws for a value that is of no use
- * @property {string[]} [settings] statements that run first, in the same session
+ * @property {(values: Values) => string} [statement] may be a script. Throws for a useless value
  * @property {(values: Values) => string | undefined} [authorization] replaces the session's token
  * @property {(statement: string, signal: AbortSignal, values: Values) => Promise<Plan>} [plan]
  * @property {(values: Values, form: FormData) => Promise<View>} [act] replaces sending the statement
@@ -318,7 +318,6 @@ function Question({ action }) {
   );
   const secret = fields.filter((field) => field.type === "password").map(({ key }) => [key, "***"]);
   const masked = statementOf(action, { ...values, ...Object.fromEntries(secret) }).wanted;
-  const script = [...(action.settings ?? []), secret.length > 0 ? masked : statement];
   const showsPlan = plans && !planned.error && (!plan || plan.view);
   const toggle = () => setAccepted(isAccepted ? "" : offer);
   return html`<form class=${kind} onSubmit=${submit}>
@@ -327,7 +326,7 @@ function Question({ action }) {
     ${action.text && html`<p class="muted">${action.text}</p>`}
     ${inputs}
     ${showsPlan && html`<section class="plan" aria-label="Plan">${loaded(planned, (one) => one.view)}</section>`}
-    ${statement && sqlCode(script.join(";\n"))}
+    ${statement && sqlCode(secret.length > 0 && !plan?.statement ? masked : statement)}
     <footer>
       ${obstacle && notice("bad", obstacle, mayReview && button("Review again", review, "small"))}
       <button type="button" autofocus=${fields.length === 0} onClick=${close}>
@@ -358,14 +357,14 @@ async function checkBasis(action, statement, values, basis) {
 const focus = (element) => element?.focus();
 
 /**
- * Sends the statement of an action. Returns what the user has to read, if there is something.
+ * Sends the statements of an action in one request. Returns what the user has to read, if anything.
  * @param {Action} action
- * @param {string} statement
+ * @param {string} script
  * @param {Values} values
  */
-async function send(action, statement, values) {
-  const authorization = action.authorization?.(values);
-  const result = await run(statement, { settings: action.settings, authorization });
+async function send(action, script, values) {
+  const [all, authorization] = [statements(script), action.authorization?.(values)];
+  const result = await run(all[all.length - 1], { settings: all.slice(0, -1), authorization });
   if (action.result || result.warnings.length > 0)
     return [action.result?.(result), warnings(result)];
 }

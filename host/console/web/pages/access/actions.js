@@ -2,7 +2,7 @@
 
 import { basic, logIn } from "../../core/login.js";
 import { objects, rows, run, session } from "../../core/server.js";
-import { name, statements, strings, text, whole } from "../../core/sql.js";
+import { name, strings, text, whole } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { notice } from "../../parts/basics.js";
@@ -116,29 +116,13 @@ const setDefaults = (user, roles) =>
   `SET DEFAULT ROLE ${roles ? roles.map(text).join(", ") || "NONE" : "ALL"} TO ${user}`;
 
 /**
- * Runs statements in one request, up to the first error.
- * @param {string} script
- * @param {string} [authorization]
- */
-async function runScript(script, authorization) {
-  const all = statements(script);
-  await run(all[all.length - 1], { settings: all.slice(0, -1), authorization });
-  return null;
-}
-
-/**
  * Asks before a statement that takes something away.
  * @param {string} title begins with the verb
  * @param {string} words
  * @param {string} statement
- * @param {{settings?: string[], after?: string}} [options] `after` is the address to go to
+ * @param {string} [after] the address to go to
  */
-export function remove(title, words, statement, { settings, after } = {}) {
-  const act = async () => {
-    await run(statement, { settings });
-    if (after) location.assign(after);
-    return null;
-  };
+export function remove(title, words, statement, after) {
   const [verb] = title.split(" ");
   ask({
     title,
@@ -147,8 +131,7 @@ export function remove(title, words, statement, { settings, after } = {}) {
     verb,
     destroys: true,
     statement: () => statement,
-    settings,
-    act,
+    act: after ? () => run(statement).then(() => void location.assign(after)) : undefined,
     done: "Done",
   });
 }
@@ -194,7 +177,6 @@ export async function createUser() {
       { key: "role", label: "Role", optional: true, suggestions: await roleNames() },
     ],
     statement,
-    act: (values) => runScript(statement(values)),
     done: "The user was created",
   });
 }
@@ -309,8 +291,6 @@ export async function grantRole(grantee) {
  */
 export async function grantActiveRole(user) {
   const { field, authorization } = proof(user.name, () => user.isOwn && Boolean(user.chosen));
-  // The dialog plans again just before it acts, and fails if this has changed.
-  let script = "";
   ask({
     title: "Grant a role",
     verb: "Grant",
@@ -319,10 +299,12 @@ export async function grantActiveRole(user) {
     plan: async (grant, signal, { role }) => {
       const { chosen } = (await loadRoles(signal))(user.account);
       const isActive = !chosen || chosen.includes(role);
-      script = isActive ? grant : `${grant};\n${setDefaults(user.account, [...chosen, role])}`;
+      const script = isActive
+        ? grant
+        : `${grant};\n${setDefaults(user.account, [...chosen, role])}`;
       return { statement: script, basis: script };
     },
-    act: (values) => runScript(script, authorization(values)),
+    authorization,
     done: "The role was granted",
   });
 }
