@@ -126,6 +126,50 @@ test("a refused merge takes no new version by itself, and its page has the undo"
   assert.equal(await rowsOf("items"), "8");
 });
 
+test("a merge and a restore name the columns that they drop, but not a renamed one", async () => {
+  await cluster.sql(
+    "CREATE TABLE lake.shop.people (id INT, phone STRING, town STRING)",
+    "CREATE TAG with_phone ON CATALOG lake",
+    "CREATE BRANCH slim ON CATALOG lake",
+    "ALTER TABLE `lake@slim`.shop.people DROP COLUMN phone",
+    "ALTER TABLE `lake@slim`.shop.people RENAME COLUMN town TO city",
+    "ALTER TABLE `lake@slim`.shop.people ADD COLUMN mail STRING",
+  );
+  await tab.go("branches");
+  await tab.press("Merge…", tab.row("slim"));
+  await acceptLoss(tab, /^shop.people loses 1 column: phone$/, "Merge");
+  await picture(tab, "merge-column");
+  await tab.answer({}, "Merge", "1 object changed");
+
+  await tab.go("lake", "lake", "shop", "people");
+  await tab.press("Restore…");
+  await fillIn({ "Point in time": "with_phone" });
+  await acceptLoss(tab, /drops .*mail/, "Restore");
+  await picture(tab, "restore-column");
+});
+
+test("until the upgrade is finished, what needs it says so and sends nothing", async (t) => {
+  await cluster.sql("CREATE TABLE lake.shop.early (id INT) PROPERTIES ('rule.columns' = 'keep')");
+  const advice = /^The upgrade is not finished.*quorate upgrade/;
+  await tab.page.route("**/console/modules", async (route) => {
+    const json = { ...(await (await route.fetch()).json()), is_upgrade_waiting: true };
+    await route.fulfill({ json });
+  });
+  t.after(() => tab.page.unrouteAll({ behavior: "wait" }));
+
+  await tab.go("rules");
+  await tab.press("Remove", tab.row("lake.shop.early"));
+  await tab.sees(advice, tab.dialog);
+  assert(await dialogButton(tab, "Remove rule").isDisabled());
+  await tab.go("lake", "lake", "shop", "early", "history");
+  await tab.sees(advice, tab.card("Changes"));
+  await tab.go("maintenance");
+  await tab.sees(advice);
+
+  await tab.page.unrouteAll({ behavior: "wait" });
+  await tab.page.getByRole("button", { name: "Pause" }).waitFor();
+});
+
 test("a branch is not dropped after a write that the list has not shown", async () => {
   await cluster.sql("CREATE BRANCH spare ON CATALOG lake");
   await tab.go("branches");

@@ -50,6 +50,7 @@ const QUORUM = "A majority (QUORUM). The others wait until they can run it";
 /** @type {Field} */
 const GATE = { key: "gate", label: "Voters that must be ready", choices: ["All", QUORUM] };
 const NEEDS_PLUGIN = "Checks and changes of modules need the privilege PLUGIN.";
+const DEACTIVATED = "Its clients fail from then on. Its rows stay.";
 
 /** @param {Row} row */
 const idOf = (row) => `${row.Name}@${row.Version}`;
@@ -103,7 +104,7 @@ function check(row) {
 }
 
 /**
- * Says what is lost with the approval token of a plan, beginning with stored values.
+ * Says what a plan breaks, beginning with stored values.
  * @param {(property: string) => string[]} all returns the values of a property of the plan
  */
 function lossesIn(all) {
@@ -147,8 +148,12 @@ async function plan(statement, signal, { gate }) {
   const [head, quorum] = [statement.replace(/ QUORUM$/, ""), gate === QUORUM ? " QUORUM" : ""];
   const source = `FROM ${from ? text(from) : "NONE"}${quorum}`;
   const activation = `${isRollback ? `ACTIVATE MODULE ${text(to ?? "")}` : head} ${source}`;
+  const isReplaced = from && !from.startsWith(`${all("ToName")[0]}@`);
+  const replaced = isReplaced ? [`${from} is deactivated. ${DEACTIVATED}`] : [];
+  // A rollback may break clients, and below level 10 lose values, without any token.
+  const breaks = needsApproval || (!isRefused && !all("Breaking").includes("nothing"));
   const isListed = (/** @type {string} */ key) =>
-    !UNLISTED.includes(key) && !(needsApproval && key === "Breaking");
+    !UNLISTED.includes(key) && !(breaks && key === "Breaking");
   return {
     view: [
       listed({ ...result, rows: result.rows.filter(([key]) => isListed(key ?? "")) }),
@@ -156,10 +161,8 @@ async function plan(statement, signal, { gate }) {
     ],
     refusal: isRefused && advice + all("Verdict")[0].replace(/^it/, "It"),
     statement: isRollback ? `${head} TO ${text(to ?? "")}${quorum}` : activation,
-    ...(needsApproval && {
-      losses: lossesIn(all),
-      approved: `${activation} BREAKING ${text(token)}`,
-    }),
+    losses: [...replaced, ...(breaks ? lossesIn(all) : [])],
+    approved: needsApproval ? `${activation} BREAKING ${text(token)}` : undefined,
     done: all("ConvertsFirst")[0] === "true" ? "The conversion has begun" : undefined,
   };
 }
@@ -244,7 +247,7 @@ function actionsOf(row, all, noWayBack) {
     return `DEACTIVATE MODULE${place} FROM ${text(id)}`;
   };
   const stop = ending("Deactivate", deactivation, {
-    loss: () => "Its clients fail from then on. Its rows stay.",
+    loss: () => DEACTIVATED,
   });
   return [button("Roll back…", rollBack, "small", denial || noWayBack), isBeside && stop];
 }

@@ -2,15 +2,17 @@
 
 import { count, counted, rowCount } from "../../core/format.js";
 import { ONCE, useLoad } from "../../core/load.js";
-import { objects, read } from "../../core/server.js";
+import { objects, read, reason } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
+import { allFields } from "../../iceberg/table.js";
 import { ask, inform, undoable, warnings } from "../../parts/ask.js";
 import { anchor, badge, button, card, loaded, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { atMoment, lakeLink } from "../lake/names.js";
 import { Definitions, Diffs } from "./diff.js";
 import { countsColumn } from "./diff-counts.js";
+import { statesOf } from "./diff-load.js";
 import { actionBadge } from "./feed.js";
 import { branchNamed, ifVersion, pairs, statesOfBranch } from "./pairs.js";
 
@@ -22,6 +24,8 @@ import { branchNamed, ifVersion, pairs, statesOfBranch } from "./pairs.js";
 /** @type {Record<string, import("../../parts/basics.js").Tone>} */
 const TONES = { passed: "good", warning: "warn", refused: "bad", conflict: "bad" };
 const [IF_ALLOWED, ALWAYS] = ["Rebase them if the table allows it", "Rebase them in all tables"];
+/** The number of tables whose columns the dialog compares. */
+const COMPARED_MAX = 100;
 
 /**
  * @param {string} catalog
@@ -145,6 +149,38 @@ function lossesOf(planned, paired) {
 }
 
 /**
+ * Says which columns a merge drops. Only the ids of fields tell a drop from a rename.
+ * @param {Pairs} paired
+ * @param {AbortSignal} signal
+ */
+async function lostColumns({ data, error }, signal) {
+  if (!data) return [`Rows or columns may be lost. They could not be compared: ${reason(error)}`];
+
+  const kept = data.filter(
+    ({ kind, sides }) =>
+      kind !== "Replaced" &&
+      sides.length > 0 &&
+      sides.every((one) => one?.row.TABLE_TYPE === "BASE TABLE"),
+  );
+  const losses = [];
+  let uncompared = Math.max(kept.length - COMPARED_MAX, 0);
+  for (const pair of kept.slice(0, COMPARED_MAX)) {
+    const states = await statesOf(pair, signal).catch(() => []);
+    const [old, fresh] = states.map((state) => allFields(state?.schema.fields ?? []));
+    if (!fresh) uncompared++;
+    const ids = new Set(fresh?.map((field) => field.id));
+    const dropped = old?.filter((field) => !ids.has(field.id)) ?? [];
+    const names = dropped.map((field) => field.path.join(".")).join(", ");
+    if (names) losses.push(`${pair.name} loses ${counted(dropped.length, "column")}: ${names}`);
+  }
+  if (uncompared > 0)
+    losses.push(
+      `Columns may be lost in ${counted(uncompared, "table")}, which the console could not compare.`,
+    );
+  return losses;
+}
+
+/**
  * @param {string} catalog
  * @param {string} branch
  * @param {string} version the version of the branch that the user has seen
@@ -172,6 +208,7 @@ export function merge(catalog, branch, version) {
         (data) => ({ data }),
         (error) => ({ error }),
       );
+      const ofColumns = await lostColumns(paired, signal);
       const plan = await read(`EXPLAIN ${statement}`, signal);
       const { ofBranch, ofLake } = sides(plan);
       const all = withCounts(columns(catalog, branch), ofBranch, paired);
@@ -188,7 +225,7 @@ export function merge(catalog, branch, version) {
         refusal:
           stopped > 0 &&
           `The merge would fail for ${counted(stopped, "object")}. The list begins with the reasons.`,
-        losses: lossesOf(ofBranch, paired.data ?? []),
+        losses: [...lossesOf(ofBranch, paired.data ?? []), ...ofColumns],
       };
     },
     done: "Merged",

@@ -48,11 +48,17 @@ function RestoreDiffs({ states, planned }) {
  * Says what a restore takes from an object.
  * @param {Row} row of the plan
  */
-function lossOf({ Object: object, Type, Change, RowsNow, RowsThen }) {
+function lossOf({ Object: object, Type, Change, RowsNow, RowsThen, Details }) {
   if (Change === "drop") return [`The ${Type} ${object} is dropped.`];
-  const lost = RowsThen ? Number(RowsNow) - Number(RowsThen) : 0;
-  if (lost > 0) return [`${object} loses ${count(lost)} of ${counted(RowsNow, "row")}.`];
-  return Change === "bring back" ? [] : [`The ${Type} ${object} loses its later changes.`];
+  if (Change === "bring back") return [];
+
+  // Only the details name the columns that go.
+  const [lost, details] = [
+    RowsThen ? Number(RowsNow) - Number(RowsThen) : 0,
+    Details && ` (${Details})`,
+  ];
+  if (lost > 0) return [`${object} loses ${count(lost)} of ${counted(RowsNow, "row")}${details}.`];
+  return [`The ${Type} ${object} loses its later changes${details}.`];
 }
 
 /**
