@@ -2,6 +2,7 @@
 
 import { bytes, count, zoned } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
+import { checkUpgraded } from "../core/offer.js";
 import { may } from "../core/rights.js";
 import { link } from "../core/route.js";
 import { call, isDenied, objects, read } from "../core/server.js";
@@ -49,6 +50,7 @@ const QUORUM = "A majority (QUORUM). The others wait until they can run it";
 /** @type {Field} */
 const GATE = { key: "gate", label: "Voters that must be ready", choices: ["All", QUORUM] };
 const NEEDS_PLUGIN = "Checks and changes of modules need the privilege PLUGIN.";
+const DEACTIVATED = "Its clients fail from then on. Its rows stay.";
 
 /** @param {Row} row */
 const idOf = (row) => `${row.Name}@${row.Version}`;
@@ -102,7 +104,7 @@ function check(row) {
 }
 
 /**
- * Says what is lost with the approval token of a plan, beginning with stored values.
+ * Says what a plan breaks, beginning with stored values.
  * @param {(property: string) => string[]} all returns the values of a property of the plan
  */
 function lossesIn(all) {
@@ -146,8 +148,12 @@ async function plan(statement, signal, { gate }) {
   const [head, quorum] = [statement.replace(/ QUORUM$/, ""), gate === QUORUM ? " QUORUM" : ""];
   const source = `FROM ${from ? text(from) : "NONE"}${quorum}`;
   const activation = `${isRollback ? `ACTIVATE MODULE ${text(to ?? "")}` : head} ${source}`;
+  const isReplaced = from && !from.startsWith(`${all("ToName")[0]}@`);
+  const replaced = isReplaced ? [`${from} is deactivated. ${DEACTIVATED}`] : [];
+  // A rollback may break clients, and below level 10 lose values, without any token.
+  const breaks = needsApproval || (!isRefused && !all("Breaking").includes("nothing"));
   const isListed = (/** @type {string} */ key) =>
-    !UNLISTED.includes(key) && !(needsApproval && key === "Breaking");
+    !UNLISTED.includes(key) && !(breaks && key === "Breaking");
   return {
     view: [
       listed({ ...result, rows: result.rows.filter(([key]) => isListed(key ?? "")) }),
@@ -155,10 +161,8 @@ async function plan(statement, signal, { gate }) {
     ],
     refusal: isRefused && advice + all("Verdict")[0].replace(/^it/, "It"),
     statement: isRollback ? `${head} TO ${text(to ?? "")}${quorum}` : activation,
-    ...(needsApproval && {
-      losses: lossesIn(all),
-      approved: `${activation} BREAKING ${text(token)}`,
-    }),
+    losses: [...replaced, ...(breaks ? lossesIn(all) : [])],
+    approved: needsApproval ? `${activation} BREAKING ${text(token)}` : undefined,
     done: all("ConvertsFirst")[0] === "true" ? "The conversion has begun" : undefined,
   };
 }
@@ -207,15 +211,10 @@ function actionsOf(row, all, noWayBack) {
   const [id, isBeside] = [idOf(row), row.Kind === "beside"];
   const place = isBeside ? ` ${text(row.Name)}` : "";
   const denial = !may("PLUGIN") && NEEDS_PLUGIN;
-  /** @type {(verb: string, statement: string, words: Partial<Action>) => View} */
+  /** @type {(verb: string, statement: () => string, words: Partial<Action>) => View} */
   const ending = (verb, statement, words) => {
-    const action = { title: `${verb} ${id}?`, verb, destroys: true, done: "Done", ...words };
-    return button(
-      verb,
-      () => ask({ ...action, statement: () => statement }),
-      "small danger",
-      denial,
-    );
+    const action = { title: `${verb} ${id}?`, verb, destroys: true, done: "Done", statement };
+    return button(verb, () => ask({ ...action, ...words }), "small danger", denial);
   };
   const rollBack = () =>
     ask({
@@ -227,14 +226,14 @@ function actionsOf(row, all, noWayBack) {
       plan,
       done: "The previous module is active",
     });
-  const retire = ending("Retire", `RETIRE MODULE ${text(id)}`, {
+  const retire = ending("Retire", () => `RETIRE MODULE ${text(id)}`, {
     loss: () => "Its file is removed from all frontends, so no rollback can go to this version.",
   });
   if (row.State === "RETIRED") return [];
   if (row.Kind === "rule") return [retire];
   if (row.State === "SCHEDULED")
     return [
-      ending("Call off", `CANCEL MODULE ACTIVATION${place}`, { text: "It stays installed." }),
+      ending("Call off", () => `CANCEL MODULE ACTIVATION${place}`, { text: "It stays installed." }),
     ];
   if (row.State === "INSTALLED") {
     return [
@@ -243,8 +242,12 @@ function actionsOf(row, all, noWayBack) {
       retire,
     ];
   }
-  const stop = ending("Deactivate", `DEACTIVATE MODULE${place} FROM ${text(id)}`, {
-    loss: () => "Its clients fail from then on. Its rows stay.",
+  const deactivation = () => {
+    checkUpgraded();
+    return `DEACTIVATE MODULE${place} FROM ${text(id)}`;
+  };
+  const stop = ending("Deactivate", deactivation, {
+    loss: () => DEACTIVATED,
   });
   return [button("Roll back…", rollBack, "small", denial || noWayBack), isBeside && stop];
 }

@@ -2,6 +2,7 @@
 
 import { count, counted, pointInTime, zoned } from "../../core/format.js";
 import { LIVE_MS, useLoad, useRows } from "../../core/load.js";
+import { checkUpgraded } from "../../core/offer.js";
 import { may, TO_RESTORE } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
@@ -47,11 +48,17 @@ function RestoreDiffs({ states, planned }) {
  * Says what a restore takes from an object.
  * @param {Row} row of the plan
  */
-function lossOf({ Object: object, Type, Change, RowsNow, RowsThen }) {
+function lossOf({ Object: object, Type, Change, RowsNow, RowsThen, Details }) {
   if (Change === "drop") return [`The ${Type} ${object} is dropped.`];
-  const lost = RowsThen ? Number(RowsNow) - Number(RowsThen) : 0;
-  if (lost > 0) return [`${object} loses ${count(lost)} of ${counted(RowsNow, "row")}.`];
-  return Change === "bring back" ? [] : [`The ${Type} ${object} loses its later changes.`];
+  if (Change === "bring back") return [];
+
+  // Only the details name the columns that go.
+  const [lost, details] = [
+    RowsThen ? Number(RowsNow) - Number(RowsThen) : 0,
+    Details && ` (${Details})`,
+  ];
+  if (lost > 0) return [`${object} loses ${count(lost)} of ${counted(RowsNow, "row")}${details}.`];
+  return [`The ${Type} ${object} loses its later changes${details}.`];
 }
 
 /**
@@ -79,7 +86,7 @@ async function plan(statement, states, signal) {
       (impossible && `${impossible.Object} cannot be restored: ${impossible.Details}`) ||
       (all.length === 0 && "Nothing would change."),
     losses: all.flatMap(lossOf),
-    statement: statement + ifVersion(all[0]?.Version),
+    statement: all[0] && statement + ifVersion(all[0].Version),
   };
 }
 
@@ -113,6 +120,7 @@ export async function restore(names, moment) {
     verb: "Restore",
     fields,
     statement: (values) => {
+      checkUpgraded();
       const all = values.database ? [catalog, values.database] : names;
       return `RESTORE ${kindOf(all)} ${name(...all)} TO ${text(pointInTime(values.moment))}`;
     },

@@ -182,7 +182,9 @@ fn the_changes_of_a_moved_table_follow_its_privileges() {
         "REVOKE SELECT ON ALL TABLES IN DATABASE lake.shop FROM jack",
         "GRANT SELECT ON TABLE lake.attic.old TO jack",
     ]);
-    assert_eq!(changes_of(&client, "lake.attic.old").len(), 3);
+    let history = ["rename", "append", "create table"];
+    let without_old_name = history.map(|action| format!("{action} lake.attic.old lake.attic.old"));
+    assert_eq!(changes_of(&client, "lake.attic.old"), without_old_name);
 }
 
 #[test]
@@ -258,6 +260,18 @@ fn history_and_refs_follow_branches_rollbacks_moments_and_restores() {
     let names: Vec<_> = names.filter(|name| !name.starts_with("quorate-")).collect();
     assert_eq!(select(&client, "lake.shop.orders$refs", &[0]), names);
     client.check();
+}
+
+#[test]
+fn a_rollback_with_a_condition_takes_back_no_later_commit() {
+    let mut client = filled();
+    client.done("POST", ORDERS, &accident());
+    for outdated in [1, -1] {
+        let refusal = client.harness.text(&format!("{} IF SNAPSHOT {outdated}", back_to(1)));
+        assert_eq!(refusal.unwrap_err().code, 1020);
+    }
+    client.run_as_root(&[&format!("{} IF SNAPSHOT 2", back_to(1))]);
+    assert_eq!(told(&client, &["action", "previous-id"]), json!(["rollback", 2]));
 }
 
 #[test]

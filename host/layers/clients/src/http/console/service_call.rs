@@ -16,8 +16,8 @@ use super::modules::{self, ModuleChoice};
 use crate::access::Login;
 use crate::http::{Services, refusal};
 use crate::query::Held;
-use crate::rest::{self, Replied};
 use crate::session::credentials::Peer;
+use crate::session::web::{self, Replied};
 use crate::session::{FrontendServices, PACKET_BYTES_MAX, Verdict, WatchClient};
 use crate::types::EventPosition;
 
@@ -39,9 +39,16 @@ pub(super) async fn call(
     // refuses and records a user who lacks the privilege.
     let sessions = services.sessions();
     let api = modules::find(sessions, &login.caller, &module).ok().and_then(|found| found.api);
-    if api.is_none_or(|api| api.calls.is_empty() || !api.has_idempotency_keys) {
+    let Some(api) = api.filter(|api| !api.calls.is_empty()) else {
         let reason = format!("'{module}' is no active service. SHOW MODULES lists all modules");
         return refusal(StatusCode::NOT_FOUND, &reason);
+    };
+    if !api.has_idempotency_keys {
+        let reason = format!(
+            "'{module}' takes no idempotency keys, so a call from the console could run twice. \
+             Call it at rest_port"
+        );
+        return refusal(StatusCode::BAD_REQUEST, &reason);
     }
 
     let memory = Arc::clone(&sessions.memory_of(login.caller.id).account);
@@ -62,7 +69,7 @@ pub(super) async fn call(
     reply
         .headers
         .retain(|header| ANSWER_HEADERS.iter().any(|it| header.name.eq_ignore_ascii_case(it)));
-    rest::response_of((reply, events), &memory)
+    web::response_of((reply, events), &memory)
 }
 
 async fn run(
@@ -76,7 +83,7 @@ async fn run(
     request.body = receive(body, PACKET_BYTES_MAX).await?.into();
     let mut held = Held::none(session.memory());
     held.resize(request.body.len())?;
-    rest::dispatch(services, &mut session, request, WatchClient::Console).await
+    web::dispatch(services, &mut session, request, WatchClient::Console).await
 }
 
 fn passed_headers(headers: &HeaderMap) -> Vec<Header> {
