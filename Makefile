@@ -70,6 +70,9 @@ lint: setup       ## formatting, lints, types and licences; ADVISORIES=yes also 
 	tools=$$(xtask/setup.sh wheel) && clients=$$(xtask/setup.sh lake-tools) && \
 		PYTHONPATH=$$(echo "$$tools"/lib/python3*/site-packages) "$$clients/bin/python" -m mypy \
 		--config-file python/mypy.ini --cache-dir $(target)/mypy python/quorate
+	tools=$$(xtask/setup.sh wheel) && clients=$$(xtask/setup.sh width) && \
+		MYPYPATH=python PYTHONPATH=$$(echo "$$tools"/lib/python3*/site-packages) "$$clients/bin/python" -m mypy \
+		--config-file python/mypy.ini --follow-imports silent --cache-dir $(target)/mypy-width tests/width
 	xtask/setup.sh console && cd host/console && npm run --silent lint
 	xtask/lint-typescript.sh
 	cargo clippy --locked --workspace --all-targets -- -D warnings
@@ -287,8 +290,14 @@ bench: also = -p catalog
 
 # The clients have the profile of the server that they measure: slow clients would take processor time
 # from all systems, and hide differences between them.
-bench: production ## the log and a service beside etcd; name=lake compares the catalog with others, and needs micromamba
-	$(if $(filter-out log lake,$(name)),$(error there is no benchmark $(name): set name to log or lake))
+bench: $(if $(filter --program,$(args)),,production)  ## the log and a service beside etcd; name=width: each feature beside PostgreSQL; name=lake: the catalog beside others, with micromamba
+	$(if $(filter-out log width lake,$(name)),$(error there is no benchmark $(name): set name to log, width or lake))
+ifeq ($(name),width)
+	@xtask/setup.sh guest postgres newest-etcd etcd-load >/dev/null
+	@clients=$$(xtask/setup.sh width) && PYTHONPATH=python "$$clients/bin/python" -B tests/width \
+		--program $(target)/package/production/quorate --out $(target)/width $(args)
+else
 	@xtask/setup.sh $(if $(filter lake,$(name)),$(if $(findstring --only,$(args)),,rivals engines) lake,newest-etcd) >/dev/null
 	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked --profile production \
 		--target-dir $(target)/package -p quorate-tests --bin proof -- bench $(if $(filter lake,$(name)),--lake) $(args)
+endif

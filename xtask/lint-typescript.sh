@@ -12,7 +12,7 @@ root=$PWD
 xtask/setup.sh console
 check=(ci --error-on-warnings)
 [ "${1:-}" != --write ] || check=(check --write)
-for folder in guest-sdk/typescript guest-sdk/template-ts tests/typescript typescript xtask/typedoc; do
+for folder in guest-sdk/typescript guest-sdk/template-ts tests/typescript tests/width typescript xtask/typedoc; do
     (cd "$folder" && "$root/host/console/node_modules/.bin/biome" "${check[@]}" \
         --config-path "$root/guest-sdk/biome.json" .)
 done
@@ -24,6 +24,7 @@ trap 'rm -rf "$project"' EXIT
 cp -r guest-sdk/template-ts/. "$project"
 cp -r guest-sdk/typescript "$project/sdk"
 cp -r tests/typescript/*/ "$project/src"
+cp tests/width/service.ts "$project/src/width.ts"
 ln -s "$(xtask/setup.sh typescript)/node_modules" "$project/node_modules"
 # Authors may choose stricter options than the template has, and these apply to the SDK too.
 cat >"$project/all.json" <<JSON

@@ -31,6 +31,9 @@
 #   qemu       qemu-x86_64, which emulates old processors
 #   etcd       Debian's etcd, and strace, for the comparison in `make prove name=pauses`
 #   newest-etcd  the etcd of `make bench`, from source. Needs Go, or else micromamba. Prints its path
+#   etcd-load  that etcd's own load generator. Prints its path
+#   postgres   Debian's PostgreSQL, for the benchmarks. Prints the folder of its programs
+#   width      the Python packages of `make bench name=width`. Prints their folder
 #   pods       dnsmasq, the name server for the pods of `make prove name=kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed). Prints their folder
@@ -121,7 +124,9 @@ for part in "${parts[@]}"; do
     promtool) show /promtool install_once promtool promtool fill_promtool ;;
     qemu) install_packages qemu-user ;;
     etcd) install_packages etcd-server strace ;;
-    newest-etcd) show /etcd install_newest_etcd ;;
+    newest-etcd) show /etcd install_newest_etcd etcd go.etcd.io/etcd/server/v3 ;;
+    etcd-load) show /etcd-load install_newest_etcd etcd-load go.etcd.io/etcd/v3/tools/benchmark ;;
+    postgres) setup_postgres ;;
     pods) install_packages dnsmasq-base ;;
     lake-tools) show '' install_beside_lake tools "Zamboni, dbt and Polars" ;;
     lake-clients) show '' install_beside_lake clients "Polars, Sail and dlt" ;;
@@ -130,7 +135,7 @@ for part in "${parts[@]}"; do
     iceberg-go) show /iceberg-go install_iceberg_go ;;
     seaweedfs) show /bin/weed install_seaweedfs ;;
     provider) show /provider.mjs install_provider ;;
-    lake | s3fs | generators | azurite | engines | spark | flink | kit | hive | rivals)
+    lake | s3fs | generators | azurite | engines | spark | flink | kit | hive | rivals | width)
         show '' "install_$part"
         ;;
     *) die "unknown part '$part'; the head of this script lists the parts" ;;

@@ -164,19 +164,30 @@ find_go() {
 }
 
 # Debian's etcd is several releases behind, so a comparison with it would say little about etcd.
+# Arguments: the name of one of etcd's programs, and its package.
 install_newest_etcd() {
     local version=3.7.5 go
     find_go
-    install_once "etcd-$version" "etcd $version" fill_newest_etcd
+    install_once "$1-$version" "$1 $version" fill_newest_etcd "$@"
 }
 
 # `go install` refuses etcd's module for its `replace` lines. Go ignores them in a dependency, so an
 # empty module requires etcd and builds its program.
 fill_newest_etcd() {
-    local server=go.etcd.io/etcd/server/v3
     "$go" -C "$folder" mod init newest-etcd
-    "$go" -C "$folder" get "$server@v$version"
-    CGO_ENABLED=0 "$go" -C "$folder" build -buildvcs=false -o "$folder/etcd" "$server"
+    "$go" -C "$folder" get "$2@v$version"
+    CGO_ENABLED=0 "$go" -C "$folder" build -buildvcs=false -o "$folder/$1" "$2"
+}
+
+setup_postgres() {
+    install_packages postgresql >&2
+    printf '%s\n' /usr/lib/postgresql/*/bin | sort --version-sort | tail -n 1
+}
+
+install_width() {
+    local pins="$root/tests/width/requirements.txt"
+    install_once "width-$(digest "$pins" "$root/.python-version")" "the clients of the benchmark" \
+        fill_with_pip -r "$pins"
 }
 
 # These packages get a folder of their own, because they need an older botocore.

@@ -1,0 +1,112 @@
+//! The service of the benchmark of width. `service.ts` is its twin, and `services.py` derives the
+//! later versions of both.
+
+use quorate_guest::*;
+
+const SHOP_COUNT: u32 = 1000;
+
+#[derive(Clone, Data, Codec)]
+struct Order {
+    owner: u32,
+    shop: u32,
+    cents: u32,
+    note: String,
+}
+
+#[derive(Data, Codec)]
+struct Shop {
+    region: u32,
+}
+
+#[derive(Default, Data, Codec)]
+struct Tally {
+    runs: u32,
+    total: u32,
+}
+
+#[service]
+mod width {
+    use super::*;
+
+    #[index(owner)]
+    const BY_OWNER: Index<u32, Order, u32> = Index::new(2);
+    #[table(id)]
+    const ORDERS: IndexedTable<u32, Order> = IndexedTable::new(1, &[&BY_OWNER]);
+    #[table(id)]
+    const SHOPS: Table<u32, Shop> = Table::new(3);
+    const NOTES: Table<u32, String> = Table::new(4);
+    const TALLY: Table<u8, Tally> = Table::new(5);
+    const TIMERS: JobQueue<u32, u32> = JobQueue::new("timers");
+    const TICKS: LiveTopic<u32> = LiveTopic::new("ticks");
+
+    #[command]
+    fn fill(store: &mut dyn WriteStore, low: u32, high: u32) -> u32 {
+        for id in low..high {
+            let owner = id.wrapping_mul(2_654_435_761);
+            let note = format!("{id:080}");
+            ORDERS.put(store, &id, &Order { owner, shop: id % SHOP_COUNT, cents: id % 997, note });
+            if id < SHOP_COUNT {
+                SHOPS.put(store, &id, &Shop { region: id % 10 });
+            }
+        }
+        high
+    }
+
+    #[query]
+    fn by_key(store: &dyn ReadStore, low: u32, high: u32) -> Vec<Order> {
+        ORDERS.scan_range(store, low..high).map(|(_, order)| order).collect()
+    }
+
+    #[query]
+    fn by_index(store: &dyn ReadStore, rows: u32) -> Vec<Order> {
+        BY_OWNER.all(store).take(rows as usize).filter_map(|id| ORDERS.get(store, &id)).collect()
+    }
+
+    #[query]
+    fn scattered(store: &dyn ReadStore, ids: Vec<u32>) -> u32 {
+        ids.iter().filter_map(|id| ORDERS.get(store, id)).map(|order| order.cents).sum()
+    }
+
+    /// Refuses a second run, which so cannot go unnoticed.
+    #[command]
+    fn put(store: &mut dyn WriteStore, id: u32, note: String) -> Result<u32, Failure> {
+        if NOTES.contains(store, &id) {
+            return Err(Failure::of(errors::DUPLICATE, format!("note {id} was put twice")));
+        }
+        NOTES.put(store, &id, &note);
+        Ok(id)
+    }
+
+    #[query]
+    fn note(store: &dyn ReadStore, id: u32) -> Option<String> {
+        NOTES.get(store, &id)
+    }
+
+    #[command]
+    fn schedule(store: &mut dyn WriteStore, low: u32, high: u32, due_ms: u64) {
+        for id in low..high {
+            TIMERS.put(store, &id, due_ms * 1000, &id);
+        }
+    }
+
+    #[job(TIMERS)]
+    fn ring(_: &Context, store: &mut dyn WriteStore, _: u32, amount: u32) -> Result<(), Failure> {
+        let Tally { runs, total } = TALLY.get(store, &0).unwrap_or_default();
+        TALLY.put(store, &0, &Tally { runs: runs + 1, total: total + amount });
+        Ok(())
+    }
+
+    #[query]
+    fn tally(store: &dyn ReadStore) -> Tally {
+        TALLY.get(store, &0).unwrap_or_default()
+    }
+
+    #[command]
+    fn tick(store: &mut dyn WriteStore, events: u32) {
+        for number in 0..events {
+            TICKS.publish(store, &number);
+        }
+    }
+}
+
+export!(width::Module);
