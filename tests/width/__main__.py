@@ -50,7 +50,6 @@ def chosen(options: argparse.Namespace) -> Iterator[tuple[Feature, str]]:
 def main() -> int:
     options = parse()
     out, programs = options.out.resolve(), [path.resolve() for path in options.program]
-    out.mkdir(parents=True, exist_ok=True)
     names = [" ".join(run(program, "--version").split()[:2]) for program in programs]
     if len(set(names)) < len(names):
         names = [str(path) for path in options.program]
@@ -59,7 +58,9 @@ def main() -> int:
     for name in [name for name in os.environ if name.startswith(("QUORATE_", "PG", "ETCD_"))]:
         if name != "QUORATE_CACHE":
             del os.environ[name]
-    os.environ["QUORATE_COMPILED_MODULES"] = str(out / "compiled-modules")
+    # All frontends share the machine code, so that no row times the compiler.
+    (compiled := out / "compiled-modules").mkdir(parents=True, exist_ok=True)
+    os.environ["QUORATE_COMPILED_MODULES"] = str(compiled)
     os.environ["PATH"] = f"{tool('node').parent}:{os.environ['PATH']}"
 
     results, failures = [], []

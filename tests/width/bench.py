@@ -17,6 +17,8 @@ from services import PLAIN
 type Times = tuple[float, float]
 
 ROWS_PER_COMMAND = 500
+#: A longer first attempt counts, and is not repeated.
+WARM_UP_SECONDS_MAX = 3
 FILL = """INSERT INTO orders SELECT id, id * 2654435761 %% 4294967296, id %% 1000, id %% 997,
     lpad(id::text, 80, '0') FROM generate_series(%s::bigint, %s - 1) id"""
 
@@ -75,11 +77,13 @@ class Bench:
 
     def sample(self, attempt: Callable[[], float]) -> float:
         """Repeats an attempt for the time of a row, and returns the median of its seconds."""
+        first = attempt()
+        if first > WARM_UP_SECONDS_MAX:
+            return first
         deadline, samples = time.monotonic() + self.seconds, [attempt()]
         while time.monotonic() < deadline:
             samples.append(attempt())
-        # The first attempt warms up, unless it has taken all the time.
-        return statistics.median(samples[1:] or samples)
+        return statistics.median(samples)
 
     def beside_postgres(self, interface: str, statement: str, *action: object) -> Times:
         """Times an action that must give the rows of PostgreSQL's statement."""
@@ -107,7 +111,8 @@ class Bench:
         cluster, statement = self.cluster, f"ACTIVATE MODULE 'width@{version}'"
         self.version = version
         cluster.command("module", "install", self.project / f"{version}.wasm")
-        until(lambda: "MissingVoter" not in str(cluster.sql(f"EXPLAIN {statement}")))
+        plan = f"EXPLAIN {statement}"
+        until(lambda: all(row["Property"] != "MissingVoter" for row in cluster.sql(plan)))
 
         def is_complete() -> bool:
             [row] = (row for row in cluster.sql("SHOW MODULES") if row["Version"] == version)

@@ -108,6 +108,12 @@ class Http(Client):
         listed = [{"call": name, "arguments": arguments} for arguments in calls]
         return [one.get("result") for one in self.call("batch.json", {"calls": listed})["results"]]
 
+    def is_ready(self) -> bool:
+        self.connection.request("GET", "/readyz")
+        with self.connection.getresponse() as response:
+            response.read()
+            return response.status == 200
+
     def hold(self, name: str, calls: list[Arguments]) -> None:
         """Turns the connection into a stream of live queries, and waits for their results."""
         added = {str(at): {"call": name, "arguments": one} for at, one in enumerate(calls)}

@@ -104,6 +104,7 @@ def _(bench: Bench, _: str) -> Times:
             )
 
         until(votes)
+        until(Http(stack, ports["http_port"]).is_ready)
         answer = Http(stack, ports["rest_port"]).call("scattered", {"ids": [last]})
         ours = checked((time.perf_counter() - start, answer), last % 997)
     copy = ("-d", postgres.address, "--checkpoint=fast", "-D", postgres.folder / "copy")

@@ -49,8 +49,9 @@ class Cluster:
 
     def restart(self, **variables: str) -> None:
         self.stack.close()
-        options = ["--dir", self.folder, "--module", self.module, "--base-port", self.base_port]
-        options += ["--json", "--stop-with-stdin"]
+        options = ["--dir", self.folder, "--base-port", self.base_port, "--json", "--stop-with-stdin"]
+        if not any(self.folder.iterdir()):
+            options += ["--module", self.module]
         dev = running(self.program, "dev", *options, env=os.environ | variables)
         output = self.stack.enter_context(dev).stdout
         if not output or not (addresses := output.readline()):
