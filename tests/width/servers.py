@@ -49,7 +49,14 @@ class Cluster:
 
     def restart(self, **variables: str) -> None:
         self.stack.close()
-        options = ["--dir", self.folder, "--base-port", self.base_port, "--json", "--stop-with-stdin"]
+        options = [
+            "--dir",
+            self.folder,
+            "--base-port",
+            self.base_port,
+            "--json",
+            "--stop-with-stdin",
+        ]
         if not any(self.folder.iterdir()):
             options += ["--module", self.module]
         dev = running(self.program, "dev", *options, env=os.environ | variables)
