@@ -126,7 +126,7 @@ test("a refused merge takes no new version by itself, and its page has the undo"
   assert.equal(await rowsOf("items"), "8");
 });
 
-test("a merge and a restore name the columns that they drop, but not a renamed one", async () => {
+test("a merge and a restore name the columns that they drop", async () => {
   await cluster.sql(
     "CREATE TABLE lake.shop.people (id INT, phone STRING, town STRING)",
     "CREATE TAG with_phone ON CATALOG lake",
