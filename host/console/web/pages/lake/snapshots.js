@@ -2,6 +2,7 @@
 
 import { count, millis, rowCount, zoned } from "../../core/format.js";
 import { useLoad, useRows } from "../../core/load.js";
+import { checkUpgraded } from "../../core/offer.js";
 import { may } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { isUnsupported, reason, rows } from "../../core/server.js";
@@ -100,7 +101,8 @@ function rollBack(names, target) {
     text: "The branch main moves to this snapshot. The columns stay, and so do the other snapshots until they expire.",
     verb: "Roll back",
     statement: () => to(target),
-    plan: async (_, signal) => {
+    plan: async (statement, signal) => {
+      checkUpgraded();
       [current] = await rows(`${select(names, "snapshots")} WHERE is_current = 1`, signal);
       const view = facts([
         ["Snapshot", `${target.operation} of ${zoned(target.committed_at)}`],
@@ -113,7 +115,7 @@ function rollBack(names, target) {
         view: [view, warning],
         refusal: current?.snapshot_id === target.snapshot_id && "This is the current snapshot.",
         losses: ["The table loses all changes of its rows since this snapshot."],
-        basis: current?.snapshot_id ?? "",
+        statement: `${statement} IF SNAPSHOT ${BigInt(current?.snapshot_id ?? -1)}`,
       };
     },
     done: "Rolled back",
