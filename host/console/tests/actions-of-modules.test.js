@@ -95,15 +95,6 @@ test("a loss of stored values stands first, and only its confirmation adds the t
   }
 });
 
-test("an activation in the place of another module says first that this one ends", async () => {
-  await cluster.sql(`INSTALL MODULE FROM '${moduleFile("catalog@2.0.0")}'`);
-  await tab.go("modules");
-  await tab.press("Activate…", lineOf("catalog@2.0.0"));
-  await tab.dialog.getByLabel("Place").selectOption("In the place of the default module");
-  await acceptLoss(tab, "kv@1.0.0 is deactivated", "Activate");
-  await picture(tab, "replacement");
-});
-
 test("an activation replaces no version that came after its plan", async () => {
   await tab.go("modules");
   await tab.press("Activate…", lineOf("seats@1.0.2"));

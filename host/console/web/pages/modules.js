@@ -50,7 +50,6 @@ const QUORUM = "A majority (QUORUM). The others wait until they can run it";
 /** @type {Field} */
 const GATE = { key: "gate", label: "Voters that must be ready", choices: ["All", QUORUM] };
 const NEEDS_PLUGIN = "Checks and changes of modules need the privilege PLUGIN.";
-const DEACTIVATED = "Its clients fail from then on. Its rows stay.";
 
 /** @param {Row} row */
 const idOf = (row) => `${row.Name}@${row.Version}`;
@@ -148,8 +147,6 @@ async function plan(statement, signal, { gate }) {
   const [head, quorum] = [statement.replace(/ QUORUM$/, ""), gate === QUORUM ? " QUORUM" : ""];
   const source = `FROM ${from ? text(from) : "NONE"}${quorum}`;
   const activation = `${isRollback ? `ACTIVATE MODULE ${text(to ?? "")}` : head} ${source}`;
-  const isReplaced = from && !from.startsWith(`${all("ToName")[0]}@`);
-  const replaced = isReplaced ? [`${from} is deactivated. ${DEACTIVATED}`] : [];
   // A rollback may break clients, and below level 10 lose values, without any token.
   const breaks = needsApproval || (!isRefused && !all("Breaking").includes("nothing"));
   const isListed = (/** @type {string} */ key) =>
@@ -161,7 +158,7 @@ async function plan(statement, signal, { gate }) {
     ],
     refusal: isRefused && advice + all("Verdict")[0].replace(/^it/, "It"),
     statement: isRollback ? `${head} TO ${text(to ?? "")}${quorum}` : activation,
-    losses: [...replaced, ...(breaks ? lossesIn(all) : [])],
+    losses: breaks ? lossesIn(all) : [],
     approved: needsApproval ? `${activation} BREAKING ${text(token)}` : undefined,
     done: all("ConvertsFirst")[0] === "true" ? "The conversion has begun" : undefined,
   };
@@ -247,7 +244,7 @@ function actionsOf(row, all, noWayBack) {
     return `DEACTIVATE MODULE${place} FROM ${text(id)}`;
   };
   const stop = ending("Deactivate", deactivation, {
-    loss: () => DEACTIVATED,
+    loss: () => "Its clients fail from then on. Its rows stay.",
   });
   return [button("Roll back…", rollBack, "small", denial || noWayBack), isBeside && stop];
 }
