@@ -17,7 +17,7 @@ const EXCEPTIONS: &[(&str, usize, &str)] = &[
     ("metadata/json.rs", 1, "cuts off the position in an error of serde_json"),
     ("query/definitions.rs", 1, "SQLite names an unknown column only in its message"),
     ("query/failure.rs", 1, "SQLite has one code for most errors"),
-    ("storage/disk_error.rs", 1, "RocksDB has no kind for a full disk"),
+    ("storage/disk_error.rs", 2, "RocksDB names a full disk and a missing file only as text"),
     ("wasm/call_error.rs", 2, "panics of modules and some errors of wasmtime are only text"),
     ("worker/engines.rs", 1, "engines report a lost race as text"),
 ];

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_sql::{quote_ident, quote_string};
+use quorate_wire::contract::HostStatement;
 use quorate_wire::{Codec, Failure, Place, SessionChange, Value, codec, errors};
 use serde::Serialize;
 
@@ -159,7 +160,8 @@ impl Session {
 
         let place = Place::parse(state.database.as_deref().unwrap_or_default());
         if place.catalog.is_some() || state.database.is_some() && place.database.is_none() {
-            lines.push(format!("SET CATALOG {}", quote_ident(place.catalog_name())));
+            let words = HostStatement::SET_CATALOG.words();
+            lines.push(format!("{words} {}", quote_ident(place.catalog_name())));
         }
         lines.extend(place.database.map(|name| format!("USE {}", quote_ident(name))));
 

@@ -6,8 +6,8 @@ use quorate_sql::{AuthMethod, NewPassword};
 
 use crate::access::verifier;
 use crate::session::fake::Fake;
-pub(crate) use crate::state_machine::DB_ADMIN;
-use crate::state_machine::{Accounts, ROOT_ROLE, ROOT_USER};
+pub(crate) use crate::state_machine::{Accounts, DB_ADMIN, USER_ADMIN};
+use crate::state_machine::{ROOT_ROLE, ROOT_USER};
 
 /// The number of the user `etl`.
 pub(crate) const ETL: u64 = 100;

@@ -1,8 +1,8 @@
 //! Tests of the session that the SQL editor carries from one statement to the next.
 
 use super::*;
+use crate::session::credentials::fixture::{Accounts, DB_ADMIN, USER_ADMIN};
 use crate::session::fake::{self, root};
-use crate::state_machine::{Accounts, DB_ADMIN, USER_ADMIN};
 use crate::types::Verifier;
 
 const JACK: u64 = 100;
