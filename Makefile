@@ -70,6 +70,9 @@ lint: setup       ## formatting, lints, types and licences; ADVISORIES=yes also 
 	tools=$$(xtask/setup.sh wheel) && clients=$$(xtask/setup.sh lake-tools) && \
 		PYTHONPATH=$$(echo "$$tools"/lib/python3*/site-packages) "$$clients/bin/python" -m mypy \
 		--config-file python/mypy.ini --cache-dir $(target)/mypy python/quorate
+	tools=$$(xtask/setup.sh wheel) && clients=$$(xtask/setup.sh width) && \
+		MYPYPATH=python PYTHONPATH=$$(echo "$$tools"/lib/python3*/site-packages) "$$clients/bin/python" -m mypy \
+		--config-file python/mypy.ini --follow-imports silent --cache-dir $(target)/mypy-width tests/width
 	xtask/setup.sh console && cd host/console && npm run --silent lint
 	xtask/lint-typescript.sh
 	cargo clippy --locked --workspace --all-targets -- -D warnings
@@ -173,7 +176,7 @@ ifneq ($(call wanted,defects),)
 endif
 
 # CI cannot afford these files of host/console/tests.
-costly_console_files = $(patsubst %,host/console/tests/%.test.js,client-kills diff diff-rows large rows travel)
+costly_console_files = $(patsubst %,host/console/tests/%.test.js,bucket client-kills diff diff-rows large rows travel)
 stale_console_files = $(filter-out $(wildcard $(costly_console_files)),$(costly_console_files))
 console_files = $(or $(files),$(filter-out $(if $(ONLY),$(costly_console_files)),$(wildcard host/console/tests/*.test.js)))
 
@@ -185,7 +188,8 @@ test-console: build  ## the console in Chromium; pictures go to target/console; 
 	@clients=$$(xtask/setup.sh lake) && tools=$$(xtask/setup.sh lake-tools) && \
 		provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
 		nginx=$$(xtask/setup.sh nginx) && spark=$(if $(filter %/rows.test.js,$(console_files)),$$(xtask/setup.sh spark)) && \
-		QUORATE_NGINX=$$nginx QUORATE_TOOLS=$$tools SPARK_FOLDER=$$spark \
+		engines=$(if $(filter %/bucket.test.js,$(console_files)),$$(xtask/setup.sh engines)) && \
+		QUORATE_NGINX=$$nginx QUORATE_TOOLS=$$tools SPARK_FOLDER=$$spark QUORATE_ENGINES=$$engines \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
 		"$$node" --test --test-concurrency=2 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \
@@ -286,8 +290,14 @@ bench: also = -p catalog
 
 # The clients have the profile of the server that they measure: slow clients would take processor time
 # from all systems, and hide differences between them.
-bench: production ## the log and a service beside etcd; name=lake compares the catalog with others, and needs micromamba
-	$(if $(filter-out log lake,$(name)),$(error there is no benchmark $(name): set name to log or lake))
+bench: $(if $(filter --program,$(args)),,production)  ## the log and a service beside etcd; name=width: each feature beside PostgreSQL; name=lake: the catalog beside others, with micromamba
+	$(if $(filter-out log width lake,$(name)),$(error there is no benchmark $(name): set name to log, width or lake))
+ifeq ($(name),width)
+	@xtask/setup.sh guest postgres newest-etcd etcd-load >/dev/null
+	@clients=$$(xtask/setup.sh width) && PYTHONPATH=python "$$clients/bin/python" -B tests/width \
+		--program $(target)/package/production/quorate --out $(target)/width $(args)
+else
 	@xtask/setup.sh $(if $(filter lake,$(name)),$(if $(findstring --only,$(args)),,rivals engines) lake,newest-etcd) >/dev/null
 	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked --profile production \
 		--target-dir $(target)/package -p quorate-tests --bin proof -- bench $(if $(filter lake,$(name)),--lake) $(args)
+endif

@@ -1,4 +1,4 @@
-// The client in typescript/ and the console, against a server that a test scripts.
+// The client in typescript/, against a server that a test scripts.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -8,8 +8,9 @@ import { createServer as createPlainServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { refusalIn } from "../../../typescript/src/errors.js";
 import { connect, OutcomeUnknown, Unavailable } from "../../../typescript/src/index.js";
-import { verdictOn } from "../web/pages/module/verdicts.js";
+import { verdictOn } from "../../../typescript/src/verdicts.js";
 import { eventually } from "./cluster.js";
 
 /** @import { ServerResponse } from "node:http" */
@@ -71,7 +72,6 @@ function echo({ call, body }, answer) {
 
 for (const one of /** @type {Case[]} */ ([...cases.errors, ...cases.answers])) {
   test(`the caller hears the truth after ${JSON.stringify(one)}`, async (t) => {
-    assert.equal(verdictOn(one.status, one.error, one.stated), one.verdict, "the console");
     const body = one.error ? JSON.stringify({ error: one.error, code: 1, message: "" }) : "<p>";
     for (const [history, told] of Object.entries(cases.told[one.verdict])) {
       const lost = history === "alone" ? 0 : 1;
@@ -94,6 +94,25 @@ for (const one of /** @type {Case[]} */ ([...cases.errors, ...cases.answers])) {
     }
   });
 }
+
+test("only the listed statuses are refusals", () => {
+  const statuses = Array.from({ length: 600 }, (_, status) => status);
+  const answers = statuses.map((status) => refusalIn(status, "<p>", undefined));
+  const refusing = (/** @type {boolean} */ isRead) =>
+    new Set(answers.filter((it) => verdictOn(it, isRead) !== "unknown").map((it) => it.status));
+  const listed = cases.statuses;
+  assert.deepEqual(refusing(false), new Set(listed.refusing));
+  assert.deepEqual(refusing(true), new Set([...listed.refusing, ...listed.refusing_reads]));
+});
+
+test("a query that a gateway forbids is not repeated", async (t) => {
+  const { client, posts } = await scripted(t, ({ call }, answer) => {
+    if (call === "get") answer.writeHead(403).end("<p>");
+  });
+  client.call("put").catch(() => {});
+  await assert.rejects(client.call("get"), { name: "Refused", status: 403 });
+  assert.equal(posts.filter(({ call }) => call === "get").length, 1);
+});
 
 test("a value that JSON would change is sent as it was meant, or refused", async (t) => {
   const { client, posts } = await scripted(t, echo);
@@ -211,4 +230,15 @@ test("the silence of a call ends no stream at the URL of a proxy", async (t) => 
   await client.call("put");
   await client.call("put");
   assert.equal(posts.filter(({ call }) => call === "watch.json").length, 1);
+});
+
+test("a wide integer that an old module writes as a number keeps its digits", async (t) => {
+  const result = '[9007199254740993,-9007199254740993,9007199254740991,"a \\"9007199254740993"]';
+  const event = `event: quorate.results\ndata: {"revision":0,"results":{"1":{"result":${result}}}}`;
+  const { client } = await scripted(t, ({ call }, answer) =>
+    call === "watch.json" ? answer.write(`${event}\n\n`) : answer.writeHead(200, FINAL).end(result),
+  );
+  const exact = ["9007199254740993", "-9007199254740993", 2 ** 53 - 1, 'a "9007199254740993'];
+  assert.deepEqual(await client.call("put"), exact);
+  assert.deepEqual(await new Promise((done) => client.watch("get", {}, done)), exact);
 });

@@ -398,6 +398,7 @@ fn add_tasks(
     tasks.add_loop("hangs", watch_hangs(health.clone(), log.clone()));
     tasks.add_loop("known peers", heal::note_peers(cluster.clone()));
     tasks.add_loop("damaged data", heal::delete_damaged(cluster.clone()));
+    tasks.add_loop("text files", super::scrub::watch_texts(cluster.clone()));
     super::budget::watch(tasks, cluster, &sessions.settings().memory);
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
@@ -448,8 +449,9 @@ fn open_databases(
     let options = RocksStateOptions { write_buffer_bytes, ..RocksStateOptions::default() };
     let (device, state) = std::thread::scope(|scope| {
         let state = scope.spawn(|| StateDirectories::open(&directory.state(), options));
-        let device =
-            RocksLogDevice::open_with(&directory.log(), &directory.fence(), log_buffer_bytes);
+        let (log, fence) = (directory.log(), directory.fence());
+        let device = RocksLogDevice::check(&log, &fence)
+            .and_then(|()| RocksLogDevice::open_with(&log, &fence, log_buffer_bytes));
         (device, state.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
     });
     let (device, reserve) = (device?, Arc::clone(&disk));

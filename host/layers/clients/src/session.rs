@@ -34,6 +34,7 @@ mod application;
 mod audit;
 mod backend;
 mod backups;
+mod carried;
 pub mod credentials;
 mod diagnostics;
 mod execute;
@@ -155,6 +156,8 @@ pub struct Session {
     released: bool,
     /// True if the client's next statement gets another session.
     has_one_statement: bool,
+    /// True if the client takes the session's values to its next statement.
+    is_carried: bool,
     interactive: bool,
     /// The names of the cipher and of the version of TLS. Both are empty without TLS.
     cipher: [String; 2],
@@ -191,6 +194,7 @@ impl Session {
             last_query_id: String::new(),
             released: false,
             has_one_statement: false,
+            is_carried: false,
             interactive: false,
             cipher: <_>::default(),
         }
@@ -323,6 +327,12 @@ impl Session {
         self.store("read_consistency", Value::from(name));
         self.store("query_timeout", signed(timeout.as_secs().max(1)));
         self.store("wait_lsn", Value::from(wait_lsn.to_string()));
+    }
+
+    /// Gives the session all rows, and times in UTC, whatever `SET GLOBAL` has chosen.
+    pub(crate) fn reset_result_options(&mut self) {
+        self.store("time_zone", Value::from("UTC"));
+        self.store("sql_select_limit", Value::UInt(u64::MAX));
     }
 
     /// Returns how long the client may be idle.

@@ -1,8 +1,8 @@
 // Finds the databases, tables and views that differ between two states of a catalog.
 
-import { allRows, rows } from "../../core/server.js";
+import { rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
-import { atMoment } from "../lake/names.js";
+import { atMoment, named } from "../lake/names.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -37,7 +37,7 @@ export const nameOf = (side) => side?.names.slice(1).join(".") ?? "";
  */
 async function tablesAt(catalog, where, signal) {
   const from = name(catalog, "information_schema", "iceberg_tables");
-  const found = await allRows(`SELECT * FROM ${from} ${where}`, signal);
+  const found = await rows(`SELECT * FROM ${from} ${where}`, signal);
   return found.map((row) => ({ names: [catalog, row.TABLE_SCHEMA, row.TABLE_NAME], row }));
 }
 
@@ -77,7 +77,7 @@ const pair = (old, fresh) => ({
  */
 export async function pairs(catalogs, signal) {
   const statement = `SHOW CHANGED OBJECTS FROM ${name(catalogs[0])} TO ${name(catalogs[1])}`;
-  const told = await allRows(statement, signal);
+  const told = await rows(statement, signal);
   const tables = (await Promise.all(catalogs.map((one) => tablesAt(one, "", signal)))).flat();
   const byNames = new Map(tables.map((side) => [JSON.stringify(side.names), side]));
   const sideOf = (/** @type {string[]} */ ...[catalog, namespace, table]) => {
@@ -108,12 +108,9 @@ export async function pairs(catalogs, signal) {
  * @param {boolean} [isView] asks for views instead
  */
 export async function tablesNamed([catalog, database, table], signal, isView = false) {
-  const where = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
+  const where = `WHERE ${named({ TABLE_SCHEMA: database, TABLE_NAME: table })}`;
   return (await tablesAt(catalog, where, signal)).filter(
-    ({ row }) =>
-      row.TABLE_SCHEMA === database &&
-      row.TABLE_NAME === table &&
-      (row.TABLE_TYPE === "VIEW") === isView,
+    ({ row }) => (row.TABLE_TYPE === "VIEW") === isView,
   );
 }
 
@@ -124,14 +121,14 @@ export async function tablesNamed([catalog, database, table], signal, isView = f
  * @param {AbortSignal} signal
  */
 export async function pairOf(catalogs, [own, database, table], signal) {
-  const named = async (/** @type {string} */ catalog) =>
+  const tableIn = async (/** @type {string} */ catalog) =>
     (await tablesNamed([catalog, database, table], signal)).at(0);
-  const known = await named(own);
+  const known = await tableIn(own);
   if (!known) throw new Error(`There is no table ${database}.${table} in ${own}.`);
   const find = async (/** @type {string} */ catalog) => {
     if (catalog === own) return known;
     const [same] = await tablesAt(catalog, `WHERE TABLE_ID = ${BigInt(idOf(known))}`, signal);
-    return (await named(catalog)) ?? same;
+    return (await tableIn(catalog)) ?? same;
   };
   return pair(await find(catalogs[0]), await find(catalogs[1]));
 }

@@ -291,6 +291,11 @@ codec!(enum HostCommand {
 });
 
 impl HostCommand {
+    /// Returns whether the command runs a job, of the default module or of one beside it.
+    pub fn runs_job(&self) -> bool {
+        matches!(self, Self::RunJob(_) | Self::Beside { command: PlaceCommand::RunJob(_), .. })
+    }
+
     /// Checks that the command exists at the level in force. A frontend of an older release stops
     /// applying at a command that it does not know, so nobody may propose it earlier.
     ///
@@ -300,6 +305,9 @@ impl HostCommand {
         in_force.require(match self {
             Self::MarkShipped { .. } => Feature::ShippedMarks,
             Self::Alter(MembershipChange::Replace { .. }) => Feature::Replacements,
+            Self::ModuleCommand(ModuleCommand::DeactivateVersion { .. }) => {
+                Feature::VersionConflicts
+            }
             Self::Beside { .. }
             | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
             | Self::Account(AccountCommand::GrantModule { .. }) => Feature::ModulesBeside,

@@ -148,6 +148,11 @@ impl EntryRun {
         self
     }
 
+    /// Takes over the instance of an earlier run of the same entry, module and limits.
+    pub(crate) fn inherit_instance(&mut self, earlier: Self) {
+        self.live = earlier.live;
+    }
+
     /// Frees the instance. The next command gets a new one; the limits of the entry go on.
     pub fn drop_instance(&mut self) {
         self.live = None;
@@ -394,12 +399,13 @@ impl EntryRun {
         let name = Arc::clone(&self.module.name);
         let mut call = Call::new(name, self.prefix.clone(), &self.limits, true);
         call.tracer = self.tracer.clone().filter(Tracer::traces_imports);
-        self.module
-            .compiled()
-            .map_err(CallError::Fault)?
-            .apply
-            .start(call, None)
-            .map_err(CallError::from)
+        let compiled = self.module.compiled().map_err(CallError::Fault)?;
+
+        // A trial decides nothing, so it may end as a fault when the clients' memory is used up.
+        if self.is_trial {
+            call.memory.meter = compiled.limiter.meter();
+        }
+        compiled.apply.start(call, None).map_err(CallError::from)
     }
 
     /// Turns the error that ended a call into the replicated outcome of its command. Fails if the

@@ -27,11 +27,16 @@ const ONLY_TABLE: &str = "000001.sst";
 /// Size of the cache for the index and the filter of that file, in bytes.
 const BLOCK_CACHE_BYTES: usize = 1 << 20;
 /// Any limit keeps RocksDB from trying its mode for fully compacted databases first.
-const OPEN_FILES_MAX: i32 = 64;
+pub(super) const OPEN_FILES_MAX: i32 = 64;
 
 /// Returns whether a path is that of a table file, which never changes after it was written.
 pub fn is_table(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "sst")
+}
+
+/// Returns whether a path is that of a table file or of a WAL.
+pub(super) fn has_rows(path: &Path) -> bool {
+    is_table(path) || path.extension().is_some_and(|extension| extension == "log")
 }
 
 /// Returns the folder of a database, and then its complete table files.
@@ -82,16 +87,17 @@ pub fn check_table(table: &Path, scratch: &Path) -> Result<(), DiskError> {
     rows.status().map_err(failed)
 }
 
-/// Fails if `folder` has rows of a database, but not the file that names its manifest. RocksDB
-/// would create an empty database there, and delete the rows.
+/// Returns whether `folder` contains a database, even a damaged one.
+pub(super) fn has_database(folder: &Path) -> bool {
+    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_name() == CURRENT || has_rows(&entry.path()))
+}
+
+/// Fails if the database in `folder` lacks the file that names its manifest. RocksDB would create
+/// an empty database there, and delete the rows.
 pub(super) fn check_current(folder: &Path) -> Result<(), DiskError> {
     let current = folder.join(CURRENT);
-    if current.exists() {
-        return Ok(());
-    }
-    let entries = fs::read_dir(folder).map_err(|error| DiskError::from_io(folder, &error))?;
-    let has_rows = |path: &Path| path.extension().is_some_and(|it| it == "sst" || it == "log");
-    if entries.flatten().any(|entry| has_rows(&entry.path())) {
+    if !current.exists() && has_database(folder) {
         return Err(DiskError::new(StorageErrorKind::Damage, current, "it is missing"));
     }
     Ok(())
@@ -102,6 +108,7 @@ pub(super) fn check_current(folder: &Path) -> Result<(), DiskError> {
 /// # Errors
 /// When the list is damaged or cannot be read.
 pub fn check_table_list(folder: &Path) -> Result<(), DiskError> {
+    check_current(folder)?;
     let current = || fs::read_to_string(folder.join(CURRENT)).ok();
     let before = current();
     let Err(error) = DB::list_cf(&Options::default(), folder) else { return Ok(()) };
@@ -216,6 +223,18 @@ mod tests {
             assert_eq!(found, Err(StorageErrorKind::Damage), "byte {at} of {}", whole.len());
         }
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "a scratch folder is left");
+    }
+
+    #[test]
+    fn the_name_of_a_missing_file_decides_on_damage_and_not_that_of_its_folder() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = dir.path().join("MANIFEST-1/my.sst/raft.log/db");
+        let kind = || check_table_list(&folder).unwrap_err().kind;
+        assert_eq!(kind(), StorageErrorKind::Disk);
+
+        fs::create_dir_all(&folder).unwrap();
+        fs::write(folder.join(CURRENT), "MANIFEST-000007\n").unwrap();
+        assert_eq!(kind(), StorageErrorKind::Damage);
     }
 
     #[test]

@@ -5,6 +5,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
+use bytes::Bytes;
+use quorate_wire::layout::UNCHANGED_TAGS;
 use quorate_wire::migration::SchemaWay;
 use quorate_wire::{Description, Severity};
 
@@ -16,6 +18,7 @@ use crate::maintenance::shadow::report::{RemarkLevel, Report};
 use crate::maintenance::shadow::{Bounds, Parts, ShadowError, ShadowOptions};
 use crate::state_machine::{
     Active, DIGESTS_KEPT, Machine, MachineView, Noticed, Shadow, ShadowEnd, ShouldContinue,
+    WriteWatch,
 };
 use crate::storage::log::READ_BYTES_MAX;
 use crate::storage::{Log, RocksState, StateStore};
@@ -179,7 +182,7 @@ impl Attempt<'_> {
         } else if let Some(active) = active {
             let cancel = Cancel::default();
             let call = before.read_call_of(&active, Caller::HOST, self.bounds.deadline, &cancel);
-            self.check("check before", &active.module, call)?;
+            self.check("check before", &active.module, call, Bytes::new())?;
         }
         drop((before, shadow));
         // The migrated rows need as much space as the state. What is left goes with the run.
@@ -322,15 +325,18 @@ impl Attempt<'_> {
         let first = base.first;
         let (mut old, mut new, mut entries) = (Gauge::of(active), Gauge::new(), 0);
         let mut judgement = OutcomeChecks::default();
+        let name = shadow.as_ref().map(|shadow| shadow.module().description().name.as_str());
+        let active_writes = name.map(|name| WriteWatch::begin(&base.machine, name));
         replay.each_run(first..last.0 + 1, |replay, run| {
             self.bounds.check()?;
             let replies =
                 base.applier.apply_observed(run, &mut old).map_err(MaintenanceError::Apply)?;
             replay.compare_digests(&base.machine, run)?;
             entries += run.len() as u64;
-            if let Some(shadow) = &mut shadow {
+            if let (Some(shadow), Some(active_writes)) = (&mut shadow, &active_writes) {
                 let tried = shadow.apply(run, &replies, &mut new).map_err(|end| self.ended(end))?;
                 judgement.add(&tried, &new.take_ended());
+                shadow.compare_writes(active_writes)?;
             }
             Ok(())
         })?;
@@ -357,7 +363,14 @@ impl Attempt<'_> {
 
     /// Runs `check` of the tested module on its copy.
     fn check_tried(&mut self, subject: &str, shadow: &Shadow) -> Result<bool, ShadowError> {
-        self.check(subject, shadow.module(), shadow.read_call(self.bounds.deadline))
+        let names = Vec::from_iter(shadow.unchanged_tables().iter().map(|it| it.name.as_str()));
+        if !names.is_empty() {
+            let names = names.join(", ");
+            self.report.info("indexes", format!("unchanged, so the {subject} may skip: {names}"));
+        }
+
+        let call = shadow.read_call(self.bounds.deadline);
+        self.check(subject, shadow.module(), call, shadow.unchanged_tags())
     }
 
     /// Runs `check` of a module, with the fuel limit of an activation. The time limit of the run
@@ -367,9 +380,14 @@ impl Attempt<'_> {
         subject: &str,
         module: &Arc<Module>,
         call: ReadCall,
+        unchanged_tags: Bytes,
     ) -> Result<bool, ShadowError> {
         let ReadCall { view, prefix, context, .. } = call;
         let (tracer, mut overlay) = (Tracer::of_calls(), Overlay::new(view));
+        if !unchanged_tags.is_empty() {
+            overlay.put([&prefix[..], UNCHANGED_TAGS].concat().into(), unchanged_tags);
+        }
+
         let run = EntryRun::new(module, module.description().limits, prefix);
         let mut run = run.traced_by(Some(tracer.clone()));
         let (mut found, mut cursor) = (0, None::<Vec<u8>>);

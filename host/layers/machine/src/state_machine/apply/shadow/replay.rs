@@ -41,7 +41,9 @@ impl Shadow {
         for (entry, reply) in entries.iter().zip(replies) {
             all.extend(self.replay_entry(entry, reply, &mut overlay, observer)?);
         }
-        self.state.commit(overlay.into_writes())?;
+        let writes = overlay.into_writes();
+        self.replayed_keys.extend(writes.keys().cloned());
+        self.state.commit(writes)?;
         Ok(all)
     }
 
@@ -90,9 +92,13 @@ impl Shadow {
                 }
                 Action::Host(command) => {
                     guest = None;
+                    // A job that was passed over comes again in a later entry.
+                    if command.runs_job() && *active == outcome(Ok(0))? {
+                        continue;
+                    }
                     if let Some(command) = self.to_run(command) {
                         let context = indexes.shifted(context);
-                        self.host_at(&context, overlay, None, |host| host.run(command))?;
+                        self.host_at(&context, overlay, None, |host| host.run(command, None))?;
                     }
                     continue;
                 }
