@@ -2,7 +2,7 @@
 //! backups are saved. The variable `FLIP_SEED` chooses another history.
 
 use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use quorate_tests::files::{files, remove, snapshots, state_in};
@@ -20,6 +20,7 @@ const OLD_ROWS: u64 = 100;
 const VALUE_CHARS: usize = 2000;
 /// Maximum number of rows in the answer to one `RANGE`.
 const PAGE_ROWS: usize = 1000;
+const SNAPSHOT: &str = "ALTER SYSTEM CREATE IMAGE";
 
 /// A folder of a data directory.
 #[derive(Debug, Clone, Copy)]
@@ -28,13 +29,16 @@ enum Folder {
     Log,
     States,
     State,
+    /// The files of the state that no snapshot has, so that no manifest has their checksums yet.
+    NewState,
     Snapshot,
     Modules,
 }
 
 /// The kinds of files: their folder, and a part of their names. `format` is not among them, because
 /// only a running frontend can repair it.
-const KINDS: [(Folder, &str); 16] = [
+const KINDS: [(Folder, &str); 17] = [
+    (Folder::NewState, ".sst"),
     (Folder::State, ".sst"),
     (Folder::State, "MANIFEST"),
     (Folder::State, "CURRENT"),
@@ -65,7 +69,7 @@ fn files_of(meta: &Path, (folder, name_part): (Folder, &str)) -> Vec<PathBuf> {
         Folder::Top => vec![meta.to_owned()],
         Folder::Log => vec![meta.join("log/db")],
         Folder::States => vec![meta.join("state")],
-        Folder::State => vec![state_in(meta)],
+        Folder::State | Folder::NewState => vec![state_in(meta)],
         Folder::Snapshot => snapshots(meta).into_iter().take(1).collect(),
         Folder::Modules => vec![meta.join("modules")],
     };
@@ -74,6 +78,9 @@ fn files_of(meta: &Path, (folder, name_part): (Folder, &str)) -> Vec<PathBuf> {
         path.file_name().is_some_and(|name| name.to_string_lossy().contains(name_part))
             && path.metadata().is_ok_and(|facts| facts.is_file() && facts.len() > 0)
     });
+    if matches!(folder, Folder::NewState) {
+        found.retain(|path| path.metadata().is_ok_and(|facts| facts.nlink() == 1));
+    }
     found.sort();
     found
 }
@@ -154,12 +161,16 @@ fn flip_and_go_on(
     dice: &Dice,
     writes: &Writes,
 ) -> bool {
-    // Only the log of a frontend that has restarted has table files, and a healing removes them.
+    let is_new_state = matches!(kind.0, Folder::NewState);
+    if !is_new_state {
+        eventually("it takes a snapshot", || victim.mariadb().run(SNAPSHOT).ok());
+    }
+    writes.wait(1 + dice.index(20));
+
+    // A restart writes table files: of the state, and of the log, which has none after a healing.
     victim.stop();
     victim.start();
     wait_whole_rows(victim, writes.count());
-    eventually("it takes a snapshot", || victim.mariadb().run("ALTER SYSTEM CREATE IMAGE").ok());
-    writes.wait(1 + dice.index(20));
 
     let candidates = files_of(&victim.meta_dir(), kind);
     if !candidates.is_empty() {
@@ -175,8 +186,8 @@ fn flip_and_go_on(
     writes.wait(dice.index(20));
     // Each of these may meet the damage, and fail.
     read_checked(&victim.mariadb());
-    if dice.chance(500_000) {
-        let _ = victim.mariadb().run("ALTER SYSTEM CREATE IMAGE");
+    if is_new_state || dice.chance(500_000) {
+        let _ = victim.mariadb().run(SNAPSHOT);
     }
     let is_saved = try_backup(victim, folder, writes);
 
@@ -201,7 +212,8 @@ fn wrong_bits_in_any_file_of_one_frontend_reach_no_client_no_backup_and_no_other
     }
 
     let mut kinds = KINDS;
-    dice.shuffle(&mut kinds);
+    // The damage that a new snapshot could certify comes first, while no snapshot has the old rows.
+    dice.shuffle(&mut kinds[1..]);
     let mut restored_backups = 0;
     let results = write_during(&client, "SET query_timeout = 5; PUT w{} {}", |writes| {
         for (round, kind) in kinds.into_iter().enumerate() {
