@@ -41,7 +41,7 @@ help:             ## this list
 	@sed -n 's/^### /\n/p; s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 23
 
 # All clusters of this checkout compile each module once.
-run demo test-engines test-host-only: export QUORATE_COMPILED_MODULES = $(abspath $(target))/debug/compiled-modules
+run demo test-engines test-host-only test-upgrade: export QUORATE_COMPILED_MODULES = $(abspath $(target))/debug/compiled-modules
 
 run:              ## three frontends with a sample; args=--reset starts over
 	@xtask/setup.sh client
