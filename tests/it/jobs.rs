@@ -37,7 +37,7 @@ app.command("spoil", { args: { id: t.u32 } }, ({ id }) => {
 /// The number of jobs that one command adds.
 const PLANNED_TOGETHER: usize = 250;
 /// Time limit for all jobs, on a busy machine and without optimisation.
-const RUN_LIMIT: Duration = Duration::from_mins(15);
+const RUN_LIMIT: Duration = Duration::from_mins(5);
 
 fn timers(folder: &Path) -> TypeScriptProject {
     let project = TypeScriptProject::new(&folder.join("timers"), "timers");
@@ -108,9 +108,9 @@ fn a_hundred_thousand_jobs_run_once_and_in_order_through_a_killed_leader_and_a_s
     });
     cluster.frontends[leader].start();
 
-    eventually_within(RUN_LIMIT, "no job waits", || {
-        (client.ok("SELECT count(*) AS n FROM quorate.jobs").column("n") == ["0"]).then_some(())
-    });
+    let have_run = || (count(&client, "ran") >= JOBS).then_some(());
+    eventually_within(RUN_LIMIT, "all jobs have run", have_run);
+    assert_eq!(client.ok("SELECT count(*) AS n FROM quorate.jobs").column("n"), ["0"]);
     assert_eq!([count(&client, "ran"), count(&client, "wrong")], [JOBS, 0]);
     assert!(count(&client, "by_first") > 0 && count(&client, "by_second") > 0);
     cluster.wait_whole();
