@@ -18,6 +18,8 @@ const VICTIM: usize = 2;
 /// Number of rows that are written before the first flip, and the length of their values.
 const OLD_ROWS: u64 = 100;
 const VALUE_CHARS: usize = 2000;
+/// Number of these rows that are written again before each flip, with the same values.
+const REWRITTEN_ROWS: u64 = 5;
 /// Maximum number of rows in the answer to one `RANGE`.
 const PAGE_ROWS: usize = 1000;
 const SNAPSHOT: &str = "ALTER SYSTEM CREATE IMAGE";
@@ -61,6 +63,12 @@ const KINDS: [(Folder, &str); 17] = [
 pub(super) fn value_of(row: u64, chars: usize) -> String {
     let dice = Dice::new(row);
     (0..chars).map(|_| char::from(*dice.pick(b"0123456789abcdef"))).collect()
+}
+
+fn put_old_rows(client: &Mariadb, rows: u64) {
+    for row in 0..rows {
+        client.ok(&format!("PUT k{row:03} {}", value_of(row, VALUE_CHARS)));
+    }
 }
 
 /// Returns the files of a kind that are not empty.
@@ -161,13 +169,12 @@ fn flip_and_go_on(
     dice: &Dice,
     writes: &Writes,
 ) -> bool {
-    let is_new_state = matches!(kind.0, Folder::NewState);
-    if !is_new_state {
-        eventually("it takes a snapshot", || victim.mariadb().run(SNAPSHOT).ok());
-    }
-    writes.wait(1 + dice.index(20));
+    eventually("it takes a snapshot", || victim.mariadb().run(SNAPSHOT).ok());
+    writes.wait(1 + dice.index(5));
 
     // A restart writes table files: of the state, and of the log, which has none after a healing.
+    // With these rows, most of their bytes are values.
+    put_old_rows(&victim.mariadb(), REWRITTEN_ROWS);
     victim.stop();
     victim.start();
     wait_whole_rows(victim, writes.count());
@@ -186,7 +193,7 @@ fn flip_and_go_on(
     writes.wait(dice.index(20));
     // Each of these may meet the damage, and fail.
     read_checked(&victim.mariadb());
-    if is_new_state || dice.chance(500_000) {
+    if matches!(kind.0, Folder::NewState) || dice.chance(500_000) {
         let _ = victim.mariadb().run(SNAPSHOT);
     }
     let is_saved = try_backup(victim, folder, writes);
@@ -207,12 +214,10 @@ fn wrong_bits_in_any_file_of_one_frontend_reach_no_client_no_backup_and_no_other
         frontend.configure("log_retention_entries", 50);
     });
     let client = cluster.frontends[0].mariadb();
-    for row in 0..OLD_ROWS {
-        client.ok(&format!("PUT k{row:03} {}", value_of(row, VALUE_CHARS)));
-    }
+    put_old_rows(&client, OLD_ROWS);
 
     let mut kinds = KINDS;
-    // The damage that a new snapshot could certify comes first, while no snapshot has the old rows.
+    // The damage that a new snapshot could certify comes first, before any healing.
     dice.shuffle(&mut kinds[1..]);
     let mut restored_backups = 0;
     let results = write_during(&client, "SET query_timeout = 5; PUT w{} {}", |writes| {
