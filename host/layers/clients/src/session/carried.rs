@@ -12,10 +12,10 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_sql::{quote_ident, quote_string};
-use quorate_wire::contract::HostStatement;
 use quorate_wire::{Codec, Failure, Place, SessionChange, Value, codec, errors};
 use serde::Serialize;
 
+use crate::contract::ContractStatement;
 use crate::session::Session;
 use crate::session::diagnostics::Diagnostics;
 use crate::session::identity::UserStep;
@@ -160,8 +160,7 @@ impl Session {
 
         let place = Place::parse(state.database.as_deref().unwrap_or_default());
         if place.catalog.is_some() || state.database.is_some() && place.database.is_none() {
-            let words = HostStatement::SET_CATALOG.words();
-            lines.push(format!("{words} {}", quote_ident(place.catalog_name())));
+            lines.push(ContractStatement::SetCatalog(place.catalog_name()).to_string());
         }
         lines.extend(place.database.map(|name| format!("USE {}", quote_ident(name))));
 
