@@ -21,6 +21,11 @@ ROWS_PER_COMMAND = 500
 WARM_UP_SECONDS_MAX = 3
 FILL = """INSERT INTO orders SELECT id, id * 2654435761 %% 4294967296, id %% 1000, id %% 997,
     lpad(id::text, 80, '0') FROM generate_series(%s::bigint, %s - 1) id"""
+#: The second table has keys of text, and rows that are ten times as long.
+ORDERS_PER_PERSON = 10
+ENROL = """INSERT INTO people SELECT 'p' || id || '@example.org',
+    'n' || lpad((id * 2654435761 %% 4294967296)::text, 10, '0'), -id,
+    'é' || lpad(id::text, 900, '0') FROM generate_series(0::bigint, %s - 1) id"""
 
 
 def table(result: Any) -> list[tuple[str, ...]]:
@@ -69,6 +74,9 @@ class Bench:
         insert = self.postgres.client.time
         peers = sum(insert("select", FILL, step.start, step.stop)[0] for step in steps(rows))
         self.import_times = ours, peers
+        for step in steps(rows // ORDERS_PER_PERSON):
+            self.fill(step, "enrol")
+        self.postgres.client.select(ENROL, rows // ORDERS_PER_PERSON)
         self.postgres.client.select("VACUUM ANALYZE")
         self.postgres.client.select("CHECKPOINT")
 
@@ -98,9 +106,9 @@ class Bench:
     def notes(self, count: int, size: int = 100) -> list[Arguments]:
         return [{"id": id, "note": f"{id:0{size}}"} for id in itertools.islice(self.ids, count)]
 
-    def fill(self, ids: range) -> float:
+    def fill(self, ids: range, command: str = "fill") -> float:
         arguments = {"low": ids.start, "high": ids.stop}
-        return checked(self.client("Python").time("call", "fill", arguments), ids.stop)
+        return checked(self.client("Python").time("call", command, arguments), ids.stop)
 
     def publish(self, *options: str) -> float:
         words = ("module", "publish", self.project / f"{PLAIN}.wasm", "--limit", 0, *options)

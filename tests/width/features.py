@@ -4,8 +4,10 @@ A new row is a call of `query` or `select`, or a function with `@feature`.
 """
 
 import random
+import statistics
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 from subprocess import DEVNULL
@@ -26,10 +28,14 @@ JOBS_MAX = 10_000
 RANGES_MAX = 20_000
 QUERIES_PER_STREAM = 256
 ORDERS = "SELECT owner, shop, cents, note FROM width.orders"
+PEOPLE = "SELECT email, name, born, biography FROM width.people"
 TOTALS = "SELECT COUNT(*), SUM(cents), SUM(owner) FROM width.orders"
-RING = """WITH timer AS (DELETE FROM timers WHERE id = (SELECT id FROM timers WHERE due <= now()
-    ORDER BY due, id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING id)
-    UPDATE tally SET runs = runs + 1, total = total + id FROM timer"""
+RING = """WITH timer AS (DELETE FROM timers WHERE id = ANY(ARRAY(SELECT id FROM timers
+    WHERE due <= now() ORDER BY due, id LIMIT %s FOR UPDATE SKIP LOCKED)) RETURNING id)
+    UPDATE tally SET runs = runs + (SELECT COUNT(*) FROM timer),
+    total = total + (SELECT SUM(id) FROM timer)"""
+#: With one job in a transaction, the peer would only show how long the disk takes to sync.
+JOBS_PER_TRANSACTION = 100
 
 
 @dataclass(frozen=True)
@@ -138,6 +144,13 @@ select(
 ordered("SELECT: first 10", ORDERS + " ORDER BY {} DESC LIMIT 10")
 ordered("SELECT: MIN", "SELECT MIN({}) FROM width.orders")
 ordered("SELECT: MAX", "SELECT MAX({}) FROM width.orders")
+select("SELECT: first 10 with a rare filter", f"{ORDERS} WHERE cents = -1 ORDER BY owner LIMIT 10")
+select("SELECT of texts: a row", f"{PEOPLE} WHERE email = 'p7@example.org'")
+select("SELECT of texts: a row by index", f"{PEOPLE} WHERE name = 'n2654435761'")
+select("SELECT of texts: first 10 by index", f"{PEOPLE} ORDER BY name DESC LIMIT 10")
+select("SELECT of texts: a page by key", f"{PEOPLE} WHERE email > 'p5' ORDER BY email LIMIT 100")
+select("SELECT of texts: a prefix by index", f"{PEOPLE} WHERE name LIKE 'n2654%' ORDER BY born")
+select("SELECT of texts: search", "SELECT COUNT(*) FROM width.people WHERE biography LIKE '%77%'")
 select("export", "SELECT * FROM width.orders ORDER BY id", *SELECTORS)
 
 
@@ -219,28 +232,62 @@ def _(bench: Bench, via: str) -> Times:
     return ours, many_writes(bench, bench.postgres.client, "batch", 100)
 
 
-@feature(f"job: each of up to {JOBS_MAX:,} due", "Python")
-def _(bench: Bench, via: str) -> Times:
-    client, peer, count = bench.client(via), bench.postgres.client, min(bench.rows, JOBS_MAX)
-    tally = [(count, sum(range(count)))]
+def flood_with_jobs(client: Client, count: int) -> float:
+    """Lets many jobs become due at once, and returns that time."""
 
     def schedule(due: float) -> None:
         for ids in steps(count):
             arguments = {"low": ids.start, "high": ids.stop, "due_ms": int(due * 1000)}
             client.time("call", "schedule", arguments)
 
-    # A rehearsal tells how far ahead the time must lie, so that all jobs become due at once.
+    # A rehearsal tells how far ahead the time must lie.
     margin = 3 * seconds_of(schedule, time.time() + 3600) + 0.5
     schedule(due := time.time() + margin)
     if time.time() > due:
         raise TimeoutError("the first jobs were due before the last were put; use a quiet machine")
-    until(lambda: client.time("call", "tally", {})[1]["runs"] >= count)
+    time.sleep(due - time.time())
+    return due
+
+
+def jobs_run(client: Client) -> int:
+    return int(client.time("call", "tally", {})[1]["runs"])
+
+
+@feature(f"job: each of up to {JOBS_MAX:,} due", "Python")
+def _(bench: Bench, via: str) -> Times:
+    client, peer, count = bench.client(via), bench.postgres.client, min(bench.rows, JOBS_MAX)
+    tally = [(count, sum(range(count)))]
+    due = flood_with_jobs(client, count)
+    until(lambda: jobs_run(client) >= count)
     ours = checked((time.time() - due, client.time("call", "tally", {})[1]), tally)
 
     peer.select("INSERT INTO timers SELECT id, now() FROM generate_series(0, %s - 1) id", count)
     peer.select("ANALYZE timers")
-    seconds = sum(peer.time("select", RING)[0] for _ in range(count))
+    transactions = steps(count, JOBS_PER_TRANSACTION)
+    seconds = sum(peer.time("select", RING, len(jobs))[0] for jobs in transactions)
     return ours / count, checked((seconds, peer.select("TABLE tally")), tally) / count
+
+
+@feature("command: a lone write beside a flood of jobs", "HTTP", peer="of calls")
+def _(bench: Bench, via: str) -> Times:
+    client, count = bench.client(via), min(bench.rows, JOBS_MAX)
+
+    def write_until(has_ended: Callable[[], bool]) -> float:
+        waits: list[float] = []
+        while not waits or not has_ended():
+            [note] = bench.notes(1)
+            waits.append(checked(client.time("call", "put", note), note["id"]))
+        return statistics.median(waits)
+
+    runs = jobs_run(client) + count
+    flood_with_jobs(bench.client("Python"), count)
+    beside_jobs = write_until(lambda: jobs_run(client) >= runs)
+    with ThreadPoolExecutor() as pool:
+        flood = ("flood", "put", bench.notes(count), IN_FLIGHT)
+        calls = pool.submit(bench.client("TypeScript").time, *flood)
+        beside_calls = write_until(calls.done)
+        calls.result()
+    return beside_jobs, beside_calls
 
 
 @feature("events: 1,000 of a command", *SHIPPED)

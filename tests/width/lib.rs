@@ -18,6 +18,13 @@ struct Shop {
     region: u32,
 }
 
+#[derive(Clone, Data, Codec)]
+struct Person {
+    name: String,
+    born: i64,
+    biography: String,
+}
+
 #[derive(Default, Data, Codec)]
 struct Tally {
     runs: u32,
@@ -34,6 +41,10 @@ mod width {
     const ORDERS: IndexedTable<u32, Order> = IndexedTable::new(1, &[&BY_OWNER]);
     #[table(id)]
     const SHOPS: Table<u32, Shop> = Table::new(3);
+    #[index(name)]
+    const BY_NAME: Index<String, Person, String> = Index::new(8);
+    #[table(email)]
+    const PEOPLE: IndexedTable<String, Person> = IndexedTable::new(7, &[&BY_NAME]);
     const NOTES: Table<u32, String> = Table::new(4);
     const TALLY: Table<u8, Tally> = Table::new(5);
     const TIMERS: JobQueue<u32, u32> = JobQueue::new("timers");
@@ -48,6 +59,16 @@ mod width {
             if id < SHOP_COUNT {
                 SHOPS.put(store, &id, &Shop { region: id % 10 });
             }
+        }
+        high
+    }
+
+    #[command]
+    fn enrol(store: &mut dyn WriteStore, low: u32, high: u32) -> u32 {
+        for id in low..high {
+            let name = format!("n{:010}", id.wrapping_mul(2_654_435_761));
+            let person = Person { name, born: -i64::from(id), biography: format!("é{id:0900}") };
+            PEOPLE.put(store, &format!("p{id}@example.org"), &person);
         }
         high
     }

@@ -20,6 +20,8 @@ SCHEMA = """
     CREATE INDEX ON orders (owner);
     CREATE TABLE shops (id int PRIMARY KEY, region int);
     INSERT INTO shops SELECT id, id % 10 FROM generate_series(0, 999) id;
+    CREATE TABLE people (email text PRIMARY KEY, name text, born bigint, biography text);
+    CREATE INDEX ON people (name);
     CREATE TABLE notes (id int PRIMARY KEY, note text);
     CREATE TABLE timers (id int PRIMARY KEY, due timestamptz); CREATE INDEX ON timers (due, id);
     CREATE TABLE tally AS SELECT 0 AS runs, 0 AS total;

@@ -8,12 +8,19 @@ const app = service();
 
 const Order = t.struct("Order", { owner: t.u32, shop: t.u32, cents: t.u32, note: t.string });
 const Shop = t.struct("Shop", { region: t.u32 });
+const Person = t.struct("Person", { name: t.string, born: t.i64, biography: t.string });
 const Tally = t.struct("Tally", { runs: t.u32, total: t.u32 });
 const range = { low: t.u32, high: t.u32 };
 
 const orders = app.table(1, "orders", { key: { id: t.u32 }, row: Order, visible: () => true });
 const byOwner = orders.index(2, ["owner"]);
 const shops = app.table(3, "shops", { key: { id: t.u32 }, row: Shop, visible: () => true });
+const people = app.table(7, "people", {
+  key: { email: t.string },
+  row: Person,
+  visible: () => true,
+});
+people.index(8, ["name"]);
 const notes = app.table(4, "notes", { key: { id: t.u32 }, row: t.string });
 const tallies = app.table(5, "tally", { key: { id: t.u8 }, row: Tally });
 const ticks = app.topic("ticks", t.u32);
@@ -31,6 +38,15 @@ app.command("fill", { args: range, result: t.u32 }, ({ low, high }) => {
     const note = String(id).padStart(80, "0");
     orders.put(id, { owner, shop: id % SHOP_COUNT, cents: id % 997, note });
     if (id < SHOP_COUNT) shops.put(id, { region: id % 10 });
+  }
+  return high;
+});
+
+app.command("enrol", { args: range, result: t.u32 }, ({ low, high }) => {
+  for (let id = low; id < high; id++) {
+    const name = `n${String(Math.imul(id, 2_654_435_761) >>> 0).padStart(10, "0")}`;
+    const biography = `é${String(id).padStart(900, "0")}`;
+    people.put(`p${id}@example.org`, { name, born: BigInt(-id), biography });
   }
   return high;
 });
