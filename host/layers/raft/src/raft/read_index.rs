@@ -8,6 +8,7 @@
 //! A request costs at least one round trip, as much processor time as many reads. So on a busy
 //! cluster, the next request waits for the clients that were just answered: see [`Pause`].
 
+mod canvass;
 mod quorum;
 
 use std::collections::BTreeSet;

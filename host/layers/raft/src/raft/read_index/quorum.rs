@@ -2,7 +2,7 @@
 //!
 //! After the reads have begun, the leader states its committed LSN, and a majority states that it
 //! still has that leader's vote. The order of these answers does not matter, so the reading
-//! frontend asks for all at once. docs/internals/reliability.md has the proof.
+//! frontend asks for them together. docs/internals/reliability.md has the proof.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 
+use super::canvass::Canvass;
 use super::{is_majority, read_state};
 use crate::faults::{Repair, lacks};
 use crate::proto::peer::{
@@ -41,6 +42,7 @@ pub(in crate::raft) struct Quorum {
     fence: Fence,
     lease: Arc<Lease>,
     majority: MajorityContact,
+    canvass: Canvass,
 }
 
 /// The state of this frontend at one instant. Published metrics could show a replaced vote.
@@ -86,6 +88,7 @@ impl Quorum {
             fence: fence.clone(),
             lease: Arc::clone(lease),
             majority: majority.clone(),
+            canvass: Canvass::default(),
         })
     }
 
@@ -93,7 +96,7 @@ impl Quorum {
     pub async fn confirm(&self, leader: NodeId) -> Result<Lsn, Status> {
         let id = *self.raft.node_id();
         if leader == id {
-            return self.confirm_as_leader(BTreeMap::new()).await;
+            return self.confirm_as_leader(None).await;
         }
         let own = self.own().await?;
         if is_majority(&[leader, id].into(), &own.voters) {
@@ -104,7 +107,7 @@ impl Quorum {
 
     /// Returns the LSN for the reads of `sender`, which had `vote` after they began.
     pub async fn confirm_for(&self, sender: NodeId, vote: Vote) -> Result<Lsn, Status> {
-        self.confirm_as_leader([(sender, vote)].into()).await
+        self.confirm_as_leader(Some((sender, vote))).await
     }
 
     /// Answers another frontend's question.
@@ -132,23 +135,21 @@ impl Quorum {
         .await
     }
 
-    async fn confirm_as_leader(&self, mut votes: BTreeMap<NodeId, Vote>) -> Result<Lsn, Status> {
+    async fn confirm_as_leader(&self, reader: Option<(NodeId, Vote)>) -> Result<Lsn, Status> {
         let Own { vote, voters, committed } = self.own().await?;
         let committed =
             committed.ok_or_else(|| stopped("this frontend has not committed as the leader"))?;
-        let claim = Claim { vote, voters, committed };
-        votes.insert(*self.raft.node_id(), vote);
-        let others = BTreeSet::from_iter(claim.voters.iter().flatten().copied());
-        let others = others.into_iter().filter(|node| !votes.contains_key(node));
-        let mut answers: FuturesUnordered<_> = others
-            .map(|node| async move { Some((node, self.vote_of(node, vote).await?)) })
-            .collect();
-        while !claim.is_backed(&votes) {
-            votes.extend(
-                answers.next().await.ok_or_else(|| stopped("no majority backs this leader"))?,
-            );
+        let mut backers = BTreeSet::from([*self.raft.node_id()]);
+        if let Some((reader, its_vote)) = reader
+            && its_vote == vote
+        {
+            backers.insert(reader);
         }
-        Ok(committed)
+
+        let is_backer = |node: NodeId| async move { self.vote_of(node, vote).await == Some(vote) };
+        let is_backed = lacks(Repair::ConfirmedReads)
+            || self.canvass.finds_majority(&voters, backers, is_backer).await;
+        if is_backed { Ok(committed) } else { Err(stopped("no majority backs this leader")) }
     }
 
     /// Asks the leader and the voters at once. The leader may reach voters that this frontend does
