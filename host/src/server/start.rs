@@ -446,7 +446,8 @@ fn open_databases(
     disk.prepare_write(config.min_free_disk_bytes, 0);
     let [log_buffer_bytes, write_buffer_bytes] =
         [LOG_BUFFER_BYTES, STATE_BUFFER_BYTES].map(|bytes| node.stagger(bytes as u64) as usize);
-    let options = RocksStateOptions { write_buffer_bytes, ..RocksStateOptions::default() };
+    let block_cache_bytes = config.budget.block_cache_bytes() as usize;
+    let options = RocksStateOptions { block_cache_bytes, write_buffer_bytes };
     let (device, state) = std::thread::scope(|scope| {
         let state = scope.spawn(|| StateDirectories::open(&directory.state(), options));
         let (log, fence) = (directory.log(), directory.fence());

@@ -12,6 +12,11 @@ const SOURCE: &str = "the budget of this machine";
 const OWN_MEMORY_BYTES: u64 = 512 * MIB;
 /// The least memory that is shared out. It gives the worker its minimum.
 const SHARED_MEMORY_BYTES_MIN: u64 = 384 * MIB;
+/// The state's block cache gets the shared memory divided by this number.
+const BLOCK_CACHE_DIVISOR: u64 = 16;
+/// The smallest block cache, which is a part of [`OWN_MEMORY_BYTES`], and the largest one.
+const BLOCK_CACHE_BYTES_MIN: u64 = 32 * MIB;
+const BLOCK_CACHE_BYTES_MAX: u64 = 256 * MIB;
 /// The least disk space that is shared out. A merge of RocksDB needs a quarter of it.
 const SHARED_DISK_BYTES_MIN: u64 = 512 * MIB;
 /// The disk space that no key limits: the WAL of the log, and the files of the active module.
@@ -74,9 +79,7 @@ impl Budget {
     /// large for this budget.
     pub fn fit(self, settings: &Settings) -> Settings {
         let disk = self.disk_bytes.map(|bytes| bytes.max(SHARED_DISK_BYTES_MIN));
-        let memory = self
-            .memory
-            .map(|limit| limit.value.saturating_sub(OWN_MEMORY_BYTES).max(SHARED_MEMORY_BYTES_MIN));
+        let memory = self.shared_memory_bytes();
         let mut fitted = settings.clone();
         for (bytes, shares) in [(disk, &DISK_SHARES[..]), (memory, &MEMORY_SHARES[..])] {
             let Some(bytes) = bytes else { continue };
@@ -98,6 +101,16 @@ impl Budget {
             fitted.insert(ROLL_SIZE.to_owned(), setting);
         }
         fitted
+    }
+
+    /// Returns the size of the cache for the blocks of the state's table files.
+    pub fn block_cache_bytes(self) -> u64 {
+        let share = self.shared_memory_bytes().unwrap_or_default() / BLOCK_CACHE_DIVISOR;
+        share.clamp(BLOCK_CACHE_BYTES_MIN, BLOCK_CACHE_BYTES_MAX)
+    }
+
+    fn shared_memory_bytes(self) -> Option<u64> {
+        Some(self.memory?.value.saturating_sub(OWN_MEMORY_BYTES).max(SHARED_MEMORY_BYTES_MIN))
     }
 
     /// Returns the size at which all log files fit their share, unless the size is set or the
@@ -178,7 +191,8 @@ impl Config {
         let Limit { value, name } = self.budget.memory?;
         let worker = if self.lake_worker.is_on { self.lake_worker.mem_limit } else { 0 };
         let (clients, rows) = (self.client_mem_limit as u64, self.row_cache_bytes as u64);
-        let parts = [OWN_MEMORY_BYTES, clients, self.document_cache_bytes, rows, worker];
+        let own = OWN_MEMORY_BYTES - BLOCK_CACHE_BYTES_MIN + self.budget.block_cache_bytes();
+        let parts = [own, clients, self.document_cache_bytes, rows, worker];
         let needed = parts.into_iter().fold(0, u64::saturating_add);
         (needed > value).then(|| {
             format!(
@@ -222,6 +236,21 @@ mod tests {
         }
         assert_eq!(on(80 << 10, &[]).settings, Settings::new());
         assert!(on(256, &[]).memory_excess().unwrap().ends_with("256 MiB; give the frontend more"));
+    }
+
+    #[test]
+    fn the_block_cache_grows_with_the_memory_and_counts_in_the_warning() {
+        let sizes = [256, 1024, 2048, 80 << 10].map(|it| on(it, &[]).budget.block_cache_bytes());
+        assert_eq!(sizes.map(|bytes| bytes / MIB), [32, 32, 96, 256]);
+        assert_eq!(Budget::default().block_cache_bytes(), 32 * MIB);
+
+        let excess = |memory: u64| {
+            let mut config = on(1024, &[("client_mem_limit", "4G")]);
+            config.budget = on(memory, &[]).budget;
+            let warning = config.memory_excess().unwrap();
+            warning.split(' ').find_map(|word| word.parse::<u64>().ok()).unwrap()
+        };
+        assert_eq!(excess(2048) - excess(1024), 96 - 32);
     }
 
     #[test]
