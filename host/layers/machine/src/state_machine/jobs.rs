@@ -174,26 +174,30 @@ fn remove(overlay: &mut Overlay, module: &str, key: &[u8]) -> Result<(), ViewErr
     Ok(())
 }
 
-/// Returns the id of the module's job that is due first. A caller that knows of no job before
-/// `earliest` saves the search the deleted rows of all jobs that have run.
+/// Returns the id of the module's job that is due first. No job may precede `earliest`.
 pub fn first(
     module: &str,
     earliest: Option<&JobId>,
     scan: impl FnOnce(Range<'_>, usize) -> Result<Scan, ViewError>,
 ) -> Result<Option<JobId>, ViewError> {
-    let all = keys::jobs(module);
-    let low = earliest.map_or_else(|| all.clone(), |id| keys::job(module, id));
-    let range = Range { low: &low, high: &keys::end(&all), reverse: false };
-    let found = scan(range, 1)?.pairs.pop();
-    let job: Option<Job> = found.map(|(key, row)| rows::unpack(&key, &row)).transpose()?;
-    Ok(job.map(|job| job.id))
+    Ok(scan_from(module, earliest, |range| scan(range, 1))?.pop().map(|job| job.id))
 }
 
 /// Returns the first jobs of a module, in the order of their due times.
 pub fn list(view: &dyn View, module: &str, rows_max: usize) -> Result<Vec<Job>, ViewError> {
-    let low = keys::jobs(module);
-    let range = Range { low: &low, high: &keys::end(&low), reverse: false };
-    let page = view.scan(range, rows_max, usize::MAX)?;
+    scan_from(module, None, |range| view.scan(range, rows_max, usize::MAX))
+}
+
+/// Returns the jobs of a module that `scan` reads. A caller that knows of no job before `earliest`
+/// saves the scan the deleted rows of all jobs that have run.
+fn scan_from(
+    module: &str,
+    earliest: Option<&JobId>,
+    scan: impl FnOnce(Range<'_>) -> Result<Scan, ViewError>,
+) -> Result<Vec<Job>, ViewError> {
+    let all = keys::jobs(module);
+    let low = earliest.map_or_else(|| all.clone(), |id| keys::job(module, id));
+    let page = scan(Range { low: &low, high: &keys::end(&all), reverse: false })?;
     page.pairs.iter().map(|(key, row)| rows::unpack(key, row)).collect()
 }
 
@@ -241,18 +245,9 @@ impl MachineView {
             return Ok(Vec::new());
         };
 
-        // Before the first job lie the deleted rows of all that have run, which are slow to pass.
-        let low = keys::job(active.name(), first);
-        let range =
-            Range { low: &low, high: &keys::end(&keys::jobs(active.name())), reverse: false };
-        let mut due = Vec::new();
-        for (key, row) in &self.store().scan(range, rows_max, usize::MAX)?.pairs {
-            let job: Job = rows::unpack(key, row)?;
-            if job.id.due_us <= now_us {
-                due.push(job.id);
-            }
-        }
-        Ok(due)
+        let scan = |range: Range<'_>| self.store().scan(range, rows_max, usize::MAX);
+        let ids = scan_from(active.name(), Some(first), scan)?.into_iter().map(|job| job.id);
+        Ok(ids.take_while(|id| id.due_us <= now_us).collect())
     }
 
     /// Returns the backlog of each active module, the default one first.
