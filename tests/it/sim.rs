@@ -121,6 +121,11 @@ fn leases_and_rules_hold_while_their_versions_change_beside_the_catalog() {
 }
 
 #[test]
+fn jobs_that_share_entries_run_once_although_leaders_are_killed() {
+    reach(Scenario::Jobs);
+}
+
+#[test]
 fn maintenance_deletes_all_garbage_and_no_file_of_a_table_or_moment() {
     reach(Scenario::Maintenance);
 }

@@ -4,6 +4,7 @@
 //! rule while the writers change tables. `leases` and `binding` have the models.
 
 mod binding;
+pub(super) mod expiries;
 mod leases;
 
 use std::ops::RangeInclusive;

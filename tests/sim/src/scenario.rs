@@ -51,6 +51,8 @@ pub enum Scenario {
     Poison,
     /// A majority must lead although cuts, dead voters, distance, full disks and transfers combine.
     Liveness,
+    /// Many leases end together, and the leader is killed while their jobs run.
+    Jobs,
 }
 
 impl Scenario {
@@ -74,6 +76,7 @@ impl Scenario {
             Self::Slowness => &super::slowness::EVENTS,
             Self::Poison => &super::poison::EVENTS,
             Self::Beside => &super::beside::EVENTS,
+            Self::Jobs => &super::beside::expiries::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Branches => &super::branches::EVENTS,
             Self::Checks => &super::checks::EVENTS,
@@ -157,6 +160,9 @@ impl Scenario {
                 think_ms: 0..=100,
                 ..plan
             },
+            Self::Jobs => {
+                Plan { hosts: plan.hosts, scenario: Some(self), ..Self::ScaleDown.shape(plan) }
+            }
             // The faults leave the operator time to add observers.
             Self::Promptness | Self::Slowness | Self::Poison if plan.has_changes() => {
                 Plan { observers: 2, turns: false, ..changes(plan) }

@@ -169,7 +169,7 @@ impl World {
         if self.plan.has_initial_members {
             return self.live_without_operator();
         }
-        if !self.found() || self.shrinks() {
+        if !self.found() || self.shrinks() || self.expires_leases() {
             return;
         }
         self.open();

@@ -59,6 +59,8 @@ pub struct Leases {
     /// The answers of all commands that have succeeded.
     granted: BTreeSet<Grant>,
     pub acknowledged: Vec<Acknowledged>,
+    /// By name, the LSNs at which a job has run for it.
+    job_runs: BTreeMap<String, Vec<Lsn>>,
 }
 
 impl Leases {
@@ -71,6 +73,12 @@ impl Leases {
     pub fn has_had(&self, version: &str) -> bool {
         let wanted = Some(digest(version));
         self.active.values().any(|active| *active == wanted)
+    }
+
+    /// Returns each name that was ever leased, with the LSNs at which a job has run for it.
+    pub fn job_runs(&self) -> BTreeMap<String, Vec<Lsn>> {
+        let runs = |name: &String| self.job_runs.get(name).cloned().unwrap_or_default();
+        self.newest.keys().map(|name| (name.clone(), runs(name))).collect()
     }
 
     /// Records a command of the host that has changed something.
@@ -101,7 +109,11 @@ impl Leases {
             HostCommand::Beside { command: PlaceCommand::MigrateStep { .. }, .. } => {
                 "beside: steps of a migration"
             }
-            HostCommand::Beside { command: PlaceCommand::RunJob(_), .. } => "beside: jobs",
+            HostCommand::Beside { command: PlaceCommand::RunJob(id), .. } => {
+                let name = String::from_utf8_lossy(&id.key).into_owned();
+                self.job_runs.entry(name).or_default().push(lsn);
+                "beside: jobs"
+            }
             HostCommand::ModuleCommand(ModuleCommand::Deactivate { .. }) => {
                 self.active.insert(lsn, None);
                 "beside: deactivated"
