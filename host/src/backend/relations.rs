@@ -95,7 +95,7 @@ impl Snapshot {
     ) -> Result<Self, Failure> {
         let view = health.cluster().machine().view();
         let caller = context.caller.clone();
-        let deadline = evaluator.system_deadline(context.deadline);
+        let deadline = evaluator.system_deadline(context.read_deadline());
         let sql = sql.to_ascii_lowercase();
         let (mut host, mut narrowed) = (Vec::new(), BTreeMap::new());
 

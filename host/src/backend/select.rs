@@ -2,6 +2,7 @@
 //! [`Listing`], with which a module answers a statement whose rows the host reads page by page.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_wire::{Body, Column, Failure, Listing, Reply, Value};
 
@@ -12,8 +13,9 @@ use crate::query;
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, Consistency, StatementContext};
 use crate::state_machine::{Active, MachineView};
+use crate::types::cancel::cancelled;
 
-/// Maximum number of rows of a result. A larger result ends the query with an error.
+/// Maximum number of rows of a result that is not streamed. A larger one ends with an error.
 const ROWS_MAX: usize = 1_000_000;
 
 impl Services {
@@ -27,11 +29,13 @@ impl Services {
         self.barrier.wait(&context).await?;
 
         // Only the lookup of its tables tells whether a query needs the leader. A query that does
-        // ends there, before it has read a row.
+        // ends there, mostly before it has read a row. One that has sent rows must not begin again.
+        let has_sent = Arc::new(AtomicBool::new(false));
         if context.consistency == Consistency::Auto {
             let snapshot = Arc::new(self.snapshot(&context, &scope, &sql).await?.without_data());
-            let answer = self.select_in(&snapshot, &context, scope.clone(), sql.clone()).await;
-            if answer.is_ok() || !snapshot.has_withheld_data() {
+            let answer =
+                self.select_in(&snapshot, &context, scope.clone(), sql.clone(), &has_sent).await;
+            if answer.is_ok() || !snapshot.has_withheld_data() || has_sent.load(Ordering::Relaxed) {
                 return answer;
             }
             drop(snapshot);
@@ -39,7 +43,7 @@ impl Services {
         }
         let snapshot = self.snapshot(&context, &scope, &sql).await?;
         let snapshot = Arc::new(snapshot.in_transaction(&context));
-        self.select_in(&snapshot, &context, scope, sql).await
+        self.select_in(&snapshot, &context, scope, sql, &has_sent).await
     }
 
     /// Fills the snapshot of a transaction that begins. A dump of the catalog needs neither that
@@ -65,6 +69,7 @@ impl Services {
         context: &StatementContext,
         scope: query::Scope,
         sql: String,
+        has_sent: &Arc<AtomicBool>,
     ) -> Result<Answer, Failure> {
         let mut limits = self.limits(context);
         // The variable can only lower the limit of the configuration.
@@ -74,7 +79,17 @@ impl Services {
         }
         let (lsn, cancel) = (snapshot.lsn(), context.cancel.clone());
         let snapshot = WithInformationSchema::new(Arc::clone(snapshot), &context.caller);
-        let select = move || query::select(&sql, &scope, snapshot, &limits, &cancel);
+        let (sink, has_sent) = (context.row_sink.clone(), Arc::clone(has_sent));
+        let select = move || {
+            let Some(sink) = sink else {
+                return query::select(&sql, &scope, snapshot, &limits, &cancel);
+            };
+            let mut send = |part: query::RowPart| {
+                has_sent.store(true, Ordering::Relaxed);
+                sink.blocking_send(part).map_err(|_| cancelled())
+            };
+            query::stream(&sql, &scope, snapshot, &limits, &cancel, &mut send)
+        };
         let rows = self.on_query_thread(context.caller.id, select).await?;
         self.within_user_memory(context.caller.id, Answer::new(Reply::from(Body::Rows(rows)), lsn))
     }
@@ -127,7 +142,7 @@ impl Services {
 
     pub(super) fn limits(&self, context: &StatementContext) -> query::Limits {
         query::Limits {
-            deadline: self.evaluator.system_deadline(context.deadline),
+            deadline: self.evaluator.system_deadline(context.read_deadline()),
             memory_bytes: self.cluster.config().get().query_mem_limit,
             clients: Arc::clone(&self.memory),
             rows_max: ROWS_MAX,

@@ -8,6 +8,7 @@ mod calls;
 mod converse;
 mod convert;
 mod execute;
+mod export;
 mod gathering;
 mod health;
 mod login;
@@ -38,7 +39,7 @@ use crate::config::Port;
 use crate::proto::client::calls_server::CallsServer;
 use crate::proto::client::client_server::{Client as Service, ClientServer};
 use crate::proto::client::{
-    ChangeKind, ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse,
+    ChangeKind, ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse, ExportResponse,
     InstallModuleRequest, InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse,
     SubscribeRequest, SubscribeResponse,
 };
@@ -176,6 +177,20 @@ impl Service for ClientService {
             let user = sessions.memory_of(client.login.caller.id);
             response.extensions_mut().insert(Sent(user.account));
         }
+        Ok(response)
+    }
+
+    type ExportStream = Replies<ExportResponse>;
+
+    async fn export(
+        &self,
+        request: Request<ExecuteRequest>,
+    ) -> Result<Response<Self::ExportStream>, Status> {
+        let (client, sessions) = (client(&request)?, self.services.sessions());
+        let user = sessions.memory_of(client.login.caller.id);
+        let mut response =
+            replies(export::begin(Arc::clone(sessions), client, request.into_inner()))?;
+        response.extensions_mut().insert(Sent(user.account));
         Ok(response)
     }
 

@@ -61,6 +61,7 @@ mod show;
 pub(crate) mod signpost;
 mod snapshot;
 mod steps;
+mod streaming;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -108,6 +109,7 @@ pub use show::filtered;
 pub use snapshot::{SnapshotState, TransactionSnapshot};
 pub use steps::{FollowUp, Steps};
 pub use tally::Counted;
+use tokio::sync::mpsc::Sender;
 use tokio_util::sync::CancellationToken;
 use transaction::Transaction;
 pub use transaction::TransactionDemands;
@@ -141,6 +143,10 @@ pub struct Session {
     user_values_held: Held,
     /// The memory of the last answer, until the client has it.
     answer_held: Held,
+    /// The receiver of the next query's rows, if the client takes them in parts.
+    row_sink: Option<Sender<query::RowPart>>,
+    /// The number of rows that the running statement has sent in parts.
+    streamed_rows: u64,
     identity: Identity,
     database: Option<String>,
     values: SessionValues,
@@ -181,6 +187,8 @@ impl Session {
             entry,
             user_values_held: Held::none(&memory),
             answer_held: Held::none(&memory),
+            row_sink: None,
+            streamed_rows: 0,
             prepared: Prepared::new(&memory),
             memory,
             identity: Identity::none(),
@@ -462,6 +470,7 @@ impl Session {
             foreign_position: None,
             deadline: running.deadline,
             cancel: running.cancel.clone(),
+            row_sink: None,
         };
         let wanted = self.values.text("wait_lsn").parse();
         context.wait_for(wanted.unwrap_or_default(), self.sessions.settings().generation);

@@ -13,7 +13,8 @@
 //! 4. [`engine`] opens a new in-memory connection and registers only the tables ([`table`]) and
 //!    functions ([`function`]) that the statement names. Nothing outlives the query, so sessions
 //!    cannot see each other's data. Opening a connection takes some tens of microseconds.
-//! 5. The rows are collected under limits, and each column gets one type.
+//! 5. The rows are collected under limits, and each column gets one type. [`stream`] does that for
+//!    one part of the rows at a time.
 //!
 //! StarRocks' own tables and views have columns but no rows: see [`definitions`].
 //!
@@ -143,6 +144,19 @@ pub struct Page {
     pub next: Option<Vec<u8>>,
 }
 
+/// Some consecutive rows of a result that is streamed.
+#[derive(Debug)]
+pub struct RowPart {
+    /// The rows. The type of a computed column holds the values of this part, and may differ in the
+    /// next one.
+    pub rows: Rows,
+    /// The memory of the rows, which counts for the query until the receiver drops it.
+    pub held: Held,
+}
+
+/// The receiver of a streamed result. It may block, and its error ends the query.
+pub type RowSink<'a> = &'a mut (dyn FnMut(RowPart) -> Result<(), Failure> + Send);
+
 /// The session data that a query can use.
 #[derive(Debug, Clone)]
 pub struct Scope {
@@ -241,7 +255,26 @@ pub fn select(
 ) -> Result<Rows, Failure> {
     let guard = Arc::new(guard::Guard::new(limits, cancel));
     with_plan(sql, scope, relations, &guard, |plan, relations| {
-        definitions::checked(plan, engine::run(plan, relations, limits.rows_max, &guard)?)
+        engine::run(plan, relations, limits.rows_max, None, &guard)
+    })
+}
+
+/// Runs one query, and hands its rows to `sink` whenever they fill a part. Returns the rows after
+/// the last full part. So the limits on rows and memory do not bound the size of the result.
+///
+/// # Errors
+/// Returns the errors of [`select`] and of `sink`, also after some parts.
+pub fn stream(
+    sql: &str,
+    scope: &Scope,
+    relations: Arc<dyn Relations>,
+    limits: &Limits,
+    cancel: &Cancel,
+    sink: RowSink<'_>,
+) -> Result<Rows, Failure> {
+    let (guard, sink) = (Arc::new(guard::Guard::new(limits, cancel)), Some(sink));
+    with_plan(sql, scope, relations, &guard, |plan, relations| {
+        engine::run(plan, relations, limits.rows_max, sink, &guard)
     })
 }
 

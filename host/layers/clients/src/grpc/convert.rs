@@ -35,7 +35,7 @@ pub fn response(answer: Answer, generation: Generation) -> ExecuteResponse {
     ExecuteResponse { lsn, body: Some(body), warnings: warnings.collect(), generation }
 }
 
-fn rows(rows: quorate_wire::Rows) -> Rows {
+pub fn rows(rows: quorate_wire::Rows) -> Rows {
     let columns = rows.columns.into_iter().map(|column| Column {
         name: column.name,
         r#type: type_name(column.column_type).to_owned(),

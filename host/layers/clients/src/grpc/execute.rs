@@ -1,10 +1,11 @@
-//! Executes one request of a client, for the calls `Execute` and `Converse`.
+//! Executes one request of a client, for the calls `Execute`, `Converse` and `Export`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_wire::{Failure, errors};
+use tokio::sync::mpsc::Sender;
 use tokio::time::Instant;
 
 use super::converse::StreamedRequest;
@@ -13,6 +14,7 @@ use crate::proto::client::converse_response::Result as Outcome;
 use crate::proto::client::{
     ConverseRequest, ConverseResponse, Error, ExecuteRequest, ExecuteResponse, execute_request,
 };
+use crate::query::RowPart;
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::Trace;
 use crate::session::{self, Answer, Consistency, Sessions, Statement, StatementContext, Steps};
@@ -38,7 +40,7 @@ pub async fn execute(
     client: &CheckedClient,
     request: ExecuteRequest,
 ) -> Result<(ExecuteResponse, usize), Failure> {
-    let answer = run(sessions, client, request).await?;
+    let answer = run(sessions, client, request, None).await?;
     let bytes = session::answer_bytes(&answer.reply);
     Ok((convert::response(answer, sessions.settings().generation), bytes))
 }
@@ -79,10 +81,12 @@ impl StreamedRequest for ConverseRequest {
     }
 }
 
-async fn run(
+/// Returns the answer to a request. If there is a `row_sink`, a query sends its rows there.
+pub(super) async fn run(
     sessions: &Arc<Sessions>,
     client: &CheckedClient,
     request: ExecuteRequest,
+    row_sink: Option<Sender<RowPart>>,
 ) -> Result<Answer, Failure> {
     let consistency = convert::consistency(request.consistency(), request.wait_lsn);
     let timeout = timeout_of(request.timeout_ms);
@@ -117,8 +121,9 @@ async fn run(
         }
         Some(execute_request::Request::Statement(statement)) => {
             let options = (consistency, timeout, position);
+            let place = (module, database);
             // In a box, because every payload would need memory for a session otherwise.
-            Box::pin(run_statement(sessions, client, &statement, (module, database), options)).await
+            Box::pin(run_statement(sessions, client, &statement, place, options, row_sink)).await
         }
         None => {
             let reason = "the request has no statement or payload";
@@ -133,6 +138,7 @@ async fn run_statement(
     statement: &str,
     (module, database): (Option<String>, Option<String>),
     (consistency, timeout, position): (Consistency, Duration, LogPosition),
+    row_sink: Option<Sender<RowPart>>,
 ) -> Result<Answer, Failure> {
     let mut session = sessions.open_for(client.peer.address, client.login.clone())?;
     session.set_options(consistency, timeout, position);
@@ -141,6 +147,9 @@ async fn run_statement(
     }
     if let Some(name) = database {
         session.use_database(&name).await?;
+    }
+    if let Some(sink) = row_sink {
+        session.stream_rows_to(sink);
     }
     let reply = session.execute(statement).await?;
     Ok(Answer::new(reply, session.last_lsn()))

@@ -7,11 +7,16 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use quorate_sql::{AccountStatement, ClusterStatement, KillTarget, ModuleStatement};
 use quorate_wire::{Column, Failure, HttpAnswer, Reply};
+use tokio::sync::mpsc::Sender;
 use tokio::time::Instant;
 
 use crate::query;
 use crate::session::{FollowUp, Request, TransactionDemands, TransactionSnapshot};
 use crate::types::{Caller, Cancel, Generation, LogPosition};
+
+/// The time for which a streamed query may keep its state. Storage keeps the old value of each row
+/// that changes meanwhile.
+const STREAM_TIME_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The freshness that a statement requires of the state it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,6 +71,9 @@ pub struct StatementContext {
     pub deadline: Instant,
     /// Cancelled when the session no longer waits for the answer.
     pub cancel: Cancel,
+    /// The receiver of a query's rows, if the client takes them in parts. The answer then has only
+    /// the last rows. The backend must drop it with the end of the statement.
+    pub row_sink: Option<Sender<query::RowPart>>,
 }
 
 impl StatementContext {
@@ -84,7 +92,14 @@ impl StatementContext {
             foreign_position: None,
             deadline,
             cancel: Cancel::default(),
+            row_sink: None,
         }
+    }
+
+    /// Returns the time by which a query must have read all rows. The size of a streamed result is
+    /// open, so the session limits the time for each part instead, and cancels a late query.
+    pub fn read_deadline(&self) -> Instant {
+        if self.row_sink.is_some() { self.deadline + STREAM_TIME_MAX } else { self.deadline }
     }
 
     /// Makes the statement wait for a position that the client has seen on any frontend. `own` is

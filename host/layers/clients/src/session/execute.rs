@@ -9,7 +9,9 @@ use quorate_sql::{
     ParseError, RoleChoice, Scope, SessionStatement, SetValue, TokenKind, host_statement, is_query,
     quote_ident, redacted, tokens,
 };
-use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
+use quorate_wire::{
+    Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Rows, Value, errors,
+};
 
 use crate::contract::ContractStatement;
 use crate::query::{Held, Zone, size};
@@ -223,10 +225,11 @@ impl Session {
         }
         self.sessions.note(began, result.is_err());
         self.last_query_id = trace.id.to_string();
+        let streamed_rows = std::mem::take(&mut self.streamed_rows);
         self.audit(&Ended {
             began,
             error: result.as_ref().map_or_else(|failure| failure.code, |_| 0),
-            rows: result.as_ref().map_or(0, rows),
+            rows: streamed_rows + result.as_ref().map_or(0, rows),
             is_query,
             statement: &shown,
         });
@@ -385,6 +388,11 @@ impl Session {
     /// Lets the backend execute a statement. `SHOW PROCESSLIST` shows it as `sql`.
     async fn ask(&mut self, statement: Statement, sql: &str) -> Result<Reply, Failure> {
         let is_query = matches!(statement, Statement::Select(..));
+        if is_query && let Some(client) = self.row_sink.take() {
+            // In a box, because each other statement would need its memory otherwise.
+            return Box::pin(self.stream(statement, sql, client)).await;
+        }
+
         let (effect, demands) = (effect(&statement), self.demands());
         // Only the module can tell whether its statement writes.
         if effect == Effect::Possible && !matches!(statement, Statement::Module(_)) {
@@ -402,10 +410,7 @@ impl Session {
         self.take_over(steps.lsn, &[]);
         let Answer { mut reply, lsn, .. } = answer.map_err(|failure| steps.explain(failure))?;
         match &mut reply.body {
-            Body::Rows(rows) if is_query => {
-                let limit = self.values.unsigned("sql_select_limit");
-                rows.rows.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
-            }
+            Body::Rows(rows) if is_query => self.apply_select_limit(rows),
             // Convert timestamps to the time zone of the session, and to text as in StarRocks. For
             // queries, the backend has already converted them.
             Body::Rows(rows) => {
@@ -417,6 +422,12 @@ impl Session {
         self.take_over(lsn, &reply.session);
         self.answer_held = Held::existing(&self.memory, answer_bytes(&reply));
         Ok(reply)
+    }
+
+    /// Drops the rows of a query that are beyond `sql_select_limit`.
+    pub(super) fn apply_select_limit(&self, rows: &mut Rows) {
+        let left = self.values.unsigned("sql_select_limit").saturating_sub(self.streamed_rows);
+        rows.rows.truncate(usize::try_from(left).unwrap_or(usize::MAX));
     }
 }
 

@@ -3,6 +3,7 @@
 mod accounts;
 mod shows;
 mod steps;
+mod streaming;
 mod transactions;
 
 use std::net::{IpAddr, Ipv4Addr};

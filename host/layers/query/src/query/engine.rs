@@ -1,5 +1,6 @@
 //! Runs rewritten queries on SQLite. Each query gets a new connection.
 
+use std::mem;
 use std::sync::Arc;
 
 use quorate_wire::{Column, ColumnType, Failure, Rows, Value};
@@ -11,17 +12,23 @@ use super::guard::Guard;
 use super::rewrite::{self, Plan};
 use super::shape::Output;
 use super::table::{self, Cell, Source};
-use super::{COLUMNS_MAX, PROGRESS_OPERATIONS, Relations, SQL_BYTES_MAX, failure, function};
+use super::{
+    COLUMNS_MAX, PROGRESS_OPERATIONS, Relations, RowPart, RowSink, SQL_BYTES_MAX, definitions,
+    failure, function,
+};
 
 /// The maximum depth of an expression in SQLite. Parentheses, which the rewriter adds, do not
 /// count.
 const EXPRESSION_DEPTH_MAX: i32 = 1000;
+/// The memory of the rows, in bytes, at which a part of a streamed result is full.
+const PART_BYTES: usize = 128 << 10;
 
-/// Runs `plan` and returns all rows.
+/// Runs `plan`, and returns all rows that `sink` has not got.
 pub(super) fn run(
     plan: &Plan,
     relations: &Arc<dyn Relations>,
     rows_max: usize,
+    mut sink: Option<RowSink<'_>>,
     guard: &Arc<Guard>,
 ) -> Result<Rows, Failure> {
     let failed = |error: rusqlite::Error| guard.failure(&error);
@@ -34,22 +41,34 @@ pub(super) fn run(
     for (index, value) in plan.parameters.iter().enumerate().take(wanted) {
         statement.raw_bind_parameter(index + 1, Cell(value)).map_err(failed)?;
     }
-    let mut rows = Vec::new();
+
+    let (mut rows, mut held) = (Vec::new(), guard.hold(0)?);
+    let mut part_bytes = 0;
     let mut cursor = statement.raw_query();
     while let Some(row) = cursor.next().map_err(failed)? {
         if rows.len() == rows_max {
             return Err(failure::rows(rows_max));
         }
-        guard.charge(size_of::<Vec<Value>>())?;
+        held.grow(size_of::<Vec<Value>>())?;
         let mut values = Vec::with_capacity(outputs.len());
         for index in 0..outputs.len() {
             let value = row.get_ref(index).map_err(failed)?;
-            guard.charge(table::bytes(value))?;
+            let bytes = table::bytes(value);
+            held.grow(bytes)?;
+            part_bytes += bytes;
             values.push(table::value(value));
         }
         rows.push(values);
+
+        if part_bytes >= PART_BYTES
+            && let Some(sink) = &mut sink
+        {
+            let rows = definitions::checked(plan, settled(outputs.clone(), mem::take(&mut rows)))?;
+            sink(RowPart { rows, held: mem::replace(&mut held, guard.hold(0)?) })?;
+            part_bytes = 0;
+        }
     }
-    Ok(settled(outputs, rows))
+    definitions::checked(plan, settled(outputs, rows))
 }
 
 /// Prepares `plan` and returns its columns.

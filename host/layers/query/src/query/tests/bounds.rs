@@ -89,6 +89,40 @@ fn a_listing_has_the_rows_of_all_pages_in_the_given_order() {
 }
 
 #[test]
+fn a_streamed_result_may_exceed_the_limits_on_rows_and_memory() {
+    let sql = "SELECT a.i * 1000 + b.i, b.filler FROM test.many a CROSS JOIN test.many b \
+               WHERE a.i < 50";
+    let limits = Limits { rows_max: 5000, memory_bytes: 2 << 20, ..Limits::default() };
+    assert_eq!(failing(sql, &limits).0, 1104);
+
+    let mut numbers = Vec::new();
+    let mut sink = |part: RowPart| -> Result<(), Failure> {
+        numbers.extend(part.rows.rows.iter().map(|row| row[0].clone()));
+        Ok(())
+    };
+    let last = stream(sql, &scope(), fake(), &limits, &Cancel::default(), &mut sink).unwrap();
+    numbers.extend(last.rows.iter().map(|row| row[0].clone()));
+    assert!(numbers.into_iter().eq((0..50_000).map(Value::Int)));
+}
+
+#[test]
+fn a_stream_ends_with_the_error_of_a_late_table_or_of_its_sink() {
+    let sql = "SELECT a.filler FROM test.many a, test.many b WHERE a.i < 5 \
+               UNION ALL SELECT x FROM test.broken";
+    let (limits, cancel) = (Limits::default(), Cancel::default());
+    let mut parts = 0;
+    let mut counting = |_: RowPart| -> Result<(), Failure> {
+        parts += 1;
+        Ok(())
+    };
+    let ended = stream(sql, &scope(), fake(), &limits, &cancel, &mut counting);
+    assert_eq!((ended.unwrap_err().code, parts > 1), (1105, true));
+
+    let mut gone = |_: RowPart| -> Result<(), Failure> { Err(failure::cancelled()) };
+    assert_eq!(stream(sql, &scope(), fake(), &limits, &cancel, &mut gone).unwrap_err().code, 1317);
+}
+
+#[test]
 fn a_listing_ends_at_its_limits() {
     let cancelled = Cancel::default();
     cancelled.cancel();
