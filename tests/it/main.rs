@@ -48,6 +48,7 @@ mod dump;
 mod endpoints;
 mod endurance;
 mod engines;
+mod export;
 mod failover;
 mod filled_cluster;
 mod flink;

@@ -76,6 +76,10 @@ fn a_user_without_a_grant_gets_only_the_rows_and_events_that_a_service_gives_to_
     assert_eq!(client.call("write", &json!({"id": 2})).status, 200);
     assert_eq!([next_event(), next_event()], ["for everybody"; 2]);
     assert_eq!(eve.ok("SELECT id FROM notes.notes").column("id"), ["2"]);
+    let mut export = std::process::Command::new(binary());
+    export.args(["sql", "--user", "eve", "--format", "csv", "SELECT id FROM notes.notes"]);
+    export.env("QUORATE_ENDPOINTS", frontend.rpc()).env("QUORATE_PASSWORD", ROOT_PASSWORD);
+    assert_eq!(Ended::of(&mut export).expect(0, &[]), "id\r\n2\r\n");
     assert!(root.run("SELECT * FROM notes.secrets").is_err());
     eve.error("SELECT id FROM depot.suppliers", "USE MODULE");
     eve.error("DESC depot.suppliers", "USE MODULE");

@@ -1,6 +1,7 @@
 //! `quorate sql`: runs statements over gRPC, without a MySQL client.
 
 mod commands;
+mod export;
 mod format;
 mod input;
 mod plan;
@@ -16,6 +17,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use clap::Args;
 use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
+use quorate_sql::is_query;
 
 pub use self::format::Format;
 use self::input::{Input, Line};
@@ -36,7 +38,7 @@ const CATALOG: &str = "catalog";
 pub struct Arguments {
     #[command(flatten)]
     endpoints: Endpoints,
-    /// Time limit for each statement, in seconds
+    /// Time limit for each statement, in seconds; with csv or json, for each part of a query's rows
     #[arg(long, default_value_t = TIMEOUT_DEFAULT)]
     timeout: u32,
     /// Form of the results
@@ -197,7 +199,11 @@ impl Session {
             format => format,
         };
         let note = lasting::foresee(&mut self.client, &statement.text, self.timeout).await;
-        send(&mut self.client, request, self.timeout, format).await?;
+        if matches!(format, Format::Csv | Format::Json) && is_query(&statement.text) {
+            export::run(&mut self.client, request, self.timeout, format).await?;
+        } else {
+            send(&mut self.client, request, self.timeout, format).await?;
+        }
         note.inspect(|note| lasting::tell(note));
         self.place.follow(&statement.text);
         self.transaction.follow(&statement.text);
@@ -228,8 +234,12 @@ pub async fn send(
     let answer = answer.map_err(|_| anyhow!(silent))?;
     let response = answer.map_err(|status| call_error(&status))?;
     format.print(&response)?;
+    print_warnings(&response);
+    Ok(response)
+}
+
+fn print_warnings(response: &ExecuteResponse) {
     for warning in &response.warnings {
         table::print_error(&format!("warning {}: {}", warning.code, warning.message));
     }
-    Ok(response)
 }

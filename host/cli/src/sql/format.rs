@@ -7,6 +7,7 @@ use clap::ValueEnum;
 use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::value::Value as Cell;
 use quorate::proto::client::{Column, ExecuteResponse, Row, Rows, Value};
+use quorate::types::escape_controls;
 use serde_json::{Number, json};
 
 use crate::table;
@@ -48,11 +49,101 @@ impl Format {
         match self {
             Self::Table => table::print_rows(rows),
             Self::Vertical => table::print(&vertical(rows)),
-            Self::Json => table::print(&json(rows)),
-            Self::Csv if stdout().is_terminal() => table::print(&csv(rows).join("\n")),
-            // CSV has no escapes, so a program must get the values as they are.
-            Self::Csv => csv(rows).iter().try_for_each(|record| writeln!(stdout(), "{record}\r")),
+            Self::Json | Self::Csv => Printer::new(self).print(rows, true),
         }
+    }
+}
+
+/// Prints one result as JSON or CSV, with one write for each part of its rows.
+pub struct Printer {
+    format: Format,
+    is_terminal: bool,
+    has_begun: bool,
+    has_rows: bool,
+}
+
+impl Printer {
+    pub fn new(format: Format) -> Self {
+        Self { format, is_terminal: stdout().is_terminal(), has_begun: false, has_rows: false }
+    }
+
+    pub fn print(&mut self, part: &Rows, is_last: bool) -> std::io::Result<()> {
+        let text = self.text(part, is_last);
+        // CSV has no escapes, so a program must get the values as they are.
+        if self.format == Format::Csv && !self.is_terminal {
+            return stdout().write_all(text.as_bytes());
+        }
+        stdout().write_all(escape_controls(&text).as_bytes())
+    }
+
+    fn text(&mut self, part: &Rows, is_last: bool) -> String {
+        let mut text = String::new();
+        if self.format == Format::Csv {
+            self.push_csv(&mut text, part);
+        } else {
+            self.push_json(&mut text, part, is_last);
+        }
+        self.has_begun = true;
+        text
+    }
+
+    /// Adds a part of an array with one object for each row, in one line. The keys keep their
+    /// order.
+    fn push_json(&mut self, text: &mut String, part: &Rows, is_last: bool) {
+        let keys = Vec::from_iter(keys(&part.columns).iter().map(|key| format!("{}:", json!(key))));
+        if !self.has_begun {
+            text.push('[');
+        }
+        for row in &part.rows {
+            text.push_str(if self.has_rows { ",{" } else { "{" });
+            self.has_rows = true;
+            for (at, (column, value)) in part.columns.iter().zip(&row.values).enumerate() {
+                text.extend([separator(at), keys[at].as_str(), json_value(column, value).as_str()]);
+            }
+            text.push('}');
+        }
+        if is_last {
+            text.push_str("]\n");
+        }
+    }
+
+    /// Adds records by RFC 4180, after a header. As in PostgreSQL, NULL is an empty field, the
+    /// empty text is `""`, and a binary value is `\x` and hexadecimal digits.
+    fn push_csv(&self, text: &mut String, part: &Rows) {
+        let line_end = if self.is_terminal { "\n" } else { "\r\n" };
+        if !self.has_begun {
+            for (at, column) in part.columns.iter().enumerate() {
+                text.push_str(separator(at));
+                push_quoted(text, &column.name);
+            }
+            text.push_str(line_end);
+        }
+        for row in &part.rows {
+            for (at, (column, value)) in part.columns.iter().zip(&row.values).enumerate() {
+                text.push_str(separator(at));
+                match (&value.value, binary(column, value)) {
+                    (None, _) => {}
+                    (_, Some(digits)) => text.extend(["\\x", digits.as_str()]),
+                    (Some(Cell::Text(field)), _) => push_quoted(text, field),
+                    _ => push_quoted(text, &table::text(value)),
+                }
+            }
+            text.push_str(line_end);
+        }
+    }
+}
+
+/// Returns the text before the column at this position.
+fn separator(at: usize) -> &'static str {
+    if at == 0 { "" } else { "," }
+}
+
+/// Adds a field of CSV, in quotes if it needs them.
+fn push_quoted(text: &mut String, field: &str) {
+    if field.is_empty() || field.contains([',', '"', '\r', '\n']) {
+        text.extend(["\"", field.replace('"', "\"\"").as_str(), "\""]);
+    } else {
+        text.push_str(field);
     }
 }
 
@@ -74,18 +165,6 @@ fn vertical(rows: &Rows) -> String {
 fn binary(column: &Column, value: &Value) -> Option<String> {
     let Some(Cell::Bytes(bytes)) = &value.value else { return None };
     (column.r#type == BYTES || std::str::from_utf8(bytes).is_err()).then(|| hex::encode(bytes))
-}
-
-/// Returns an array with one object for each row, in one line. The keys keep their order.
-fn json(rows: &Rows) -> String {
-    let keys = keys(&rows.columns);
-    let object = |row: &Row| {
-        let cells = keys.iter().zip(&rows.columns).zip(&row.values);
-        let field =
-            |((key, column), value)| format!("{}:{}", json!(key), json_value(column, value));
-        format!("{{{}}}", cells.map(field).collect::<Vec<_>>().join(","))
-    };
-    format!("[{}]", rows.rows.iter().map(object).collect::<Vec<_>>().join(","))
 }
 
 /// Returns a different key for each column. A repeated name gets `_2`, `_3` and so on.
@@ -119,26 +198,6 @@ fn json_value(column: &Column, value: &Value) -> String {
     }
 }
 
-/// Returns the header and the records by RFC 4180. As in PostgreSQL, NULL is an empty field, the
-/// empty text is `""`, and a binary value is `\x` and hexadecimal digits.
-fn csv(rows: &Rows) -> Vec<String> {
-    let quoted = |text: &str| match text.is_empty() || text.contains([',', '"', '\r', '\n']) {
-        true => format!("\"{}\"", text.replace('"', "\"\"")),
-        false => text.to_owned(),
-    };
-    let field = |(column, value): (&Column, &Value)| match binary(column, value) {
-        Some(digits) => format!("\\x{digits}"),
-        None if value.value.is_none() => String::new(),
-        None => quoted(&table::text(value)),
-    };
-    let header: Vec<_> = rows.columns.iter().map(|column| quoted(&column.name)).collect();
-    let mut records = vec![header.join(",")];
-    for row in &rows.rows {
-        records.push(rows.columns.iter().zip(&row.values).map(field).collect::<Vec<_>>().join(","));
-    }
-    records
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -168,21 +227,39 @@ mod tests {
         ])
     }
 
+    /// Returns the text for a pipe of a result that arrives in these parts.
+    fn printed(format: Format, parts: &[Rows]) -> String {
+        let mut printer = Printer { is_terminal: false, ..Printer::new(format) };
+        (1..).zip(parts).map(|(number, part)| printer.text(part, number == parts.len())).collect()
+    }
+
+    #[test]
+    fn parts_are_printed_as_one_result_also_if_some_are_empty() {
+        let part = |value| row(vec![("a", "TEXT", text(value))]);
+        let empty = || Rows { rows: Vec::new(), ..part("") };
+        let parts = [empty(), part("x"), part("y"), empty()];
+        assert_eq!(printed(Format::Csv, &parts), "a\r\nx\r\ny\r\n");
+        assert_eq!(printed(Format::Json, &parts), "[{\"a\":\"x\"},{\"a\":\"y\"}]\n");
+    }
+
     #[test]
     fn json_loses_no_column_digit_or_byte() {
         let wanted = concat!(
             r#"[{"a":null,"a_3":"","a_2":18446744073709551615,"d":12345678901234567890.10,"#,
             r#""b":{"hex":"ff00"},"t,":"\"1\"\n\u009b","n":"NaN"}]"#
         );
-        assert_eq!(quorate::types::escape_controls(&json(&mixed())), wanted);
-        assert_eq!(json(&Rows::default()), "[]");
+        assert_eq!(escape_controls(printed(Format::Json, &[mixed()]).trim_end()), wanted);
+        assert_eq!(printed(Format::Json, &[Rows::default()]), "[]\n");
     }
 
     #[test]
     fn csv_tells_null_from_the_empty_text_and_quotes_separators() {
         let record = ",\"\",18446744073709551615,12345678901234567890.10,\\xff00,\
                       \"\"\"1\"\"\n\u{9b}\",NaN";
-        assert_eq!(csv(&mixed()), ["a,a,a_2,d,b,\"t,\",n", record]);
+        assert_eq!(
+            printed(Format::Csv, &[mixed()]),
+            format!("a,a,a_2,d,b,\"t,\",n\r\n{record}\r\n")
+        );
     }
 
     #[test]
