@@ -1,8 +1,8 @@
 //! Finds the stored keys that the conditions of a SELECT allow.
 //!
-//! SQL compares text without regard to ASCII case, and the store orders bytes. So a text stands for
-//! all its spellings. The search jumps from a stored key to the next spelling after it, and so
-//! passes only spellings that begin like a stored key.
+//! An equality may ignore ASCII case, and the store orders bytes. So its text stands for all its
+//! spellings. The search jumps from a stored key to the next spelling after it, and so passes only
+//! spellings that begin like a stored key. The host sends a bound only if it compares by bytes.
 
 use quorate_wire::api::FROM_THE_END;
 use quorate_wire::{ColumnType, Constraint, Operator, Value};
@@ -47,7 +47,7 @@ enum Matching {
     Ordered,
     /// Equal values have the same encoding, but the orders differ.
     Unordered,
-    /// The encodings of equal values can differ in the case of letters.
+    /// Both have the same order, but an equality ignores the case of letters.
     AnyCase,
 }
 
@@ -255,7 +255,7 @@ impl Lookup {
             let (equal, bounds): (Vec<_>, Vec<_>) = usable.partition(|it| it.0 == Operator::Eq);
             let Some((_, value)) = equal.first() else {
                 lookup.bounds =
-                    if part.matching == Matching::Ordered { bounds } else { Vec::new() };
+                    if part.matching == Matching::Unordered { Vec::new() } else { bounds };
                 lookup.bounds.retain(|it| lookup.pattern.len() + it.1.len() <= KEY_BYTES_MAX);
                 break;
             };
