@@ -169,6 +169,12 @@ fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_i
     let select =
         |condition| root.ok(&format!("SELECT seat FROM seats.seats WHERE {condition} ORDER BY 1"));
     assert_eq!(select("guest = 'ann'").column("seat"), ["7", "8"]);
+    assert_eq!(select("guest LIKE 'an%'").column("seat"), ["7", "8"]);
+    assert_eq!(select("guest BETWEEN 'A' AND 'B'").column("seat"), ["9"]);
+    assert_eq!(
+        root.ok("SELECT seat FROM seats.seats ORDER BY guest LIMIT 1").column("seat"),
+        ["9"]
+    );
     assert_eq!(select("LOWER(guest) = 'ann'").column("seat"), ["7", "8", "9"]);
     assert_eq!(select("`show` = 'Aida' AND seat > 7").column("seat"), ["9"]);
     let show = r#"{"genre": "Play", "cents": {}, "is_open": true, "parts": []}"#;

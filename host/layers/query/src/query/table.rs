@@ -177,10 +177,8 @@ impl ScanPlan {
         let wanted = Vec::from_iter(columns.map(|at| usize::try_from(at).unwrap_or(usize::MAX)));
         // SQLite also asks for an order to find groups, and then reads all rows.
         let stops_early = source.stops_early && info.distinct() == DistinctMode::Ordered;
-        let Some(hints) = table.ordering_constraints(&wanted, &self.comparisons, stops_early)
-        else {
-            return false;
-        };
+        let hints = table.ordering_constraints(source, &wanted, &self.comparisons, stops_early);
+        let Some(hints) = hints else { return false };
         (self.hints, self.descends) = (hints, descends);
         true
     }
@@ -223,27 +221,47 @@ unsafe impl VTab for Table {
 
     fn best_index(&self, info: &mut IndexInfo) -> Result<bool> {
         let Relation { name, columns } = &self.source.relation;
-        let lists = (0..info.constraints().count()).map(|at| info.is_in_constraint(at));
-        let lists = lists.collect::<Result<Vec<_>>>()?;
-        let has_list = lists.contains(&true);
+        let mut terms = Vec::new();
+        for at in 0..info.constraints().count() {
+            terms.push((info.is_in_constraint(at)?, info.collation(at)? == "BINARY"));
+        }
+        let has_list = terms.iter().any(|(is_list, _)| *is_list);
+        let mut usable = info.constraints().filter(|it| it.is_usable());
+        let has_equality = usable.any(|it| operator(&it.operator()) == Some(Operator::Eq));
+        // A range of texts may be wide, so the first rows by a key or index of integers come first.
+        let mut sorted = info.order_bys().filter_map(|term| columns.get(term.column() as usize));
+        let first = sorted.next().filter(|column| column.constrainable).map(|it| it.column_type);
+        let prefers_order =
+            self.source.stops_early && matches!(first, Some(ColumnType::Int | ColumnType::UInt));
+
         let mut rows = ROWS_UNCONSTRAINED;
         let mut plan = ScanPlan::default();
         let mut arguments = 0;
-        for ((constraint, mut usage), is_list) in info.constraints_and_usages().zip(lists) {
+        let offers = info.constraints_and_usages().zip(terms);
+        for ((constraint, mut usage), (is_list, is_binary)) in offers {
             let Some((index, column)) = usize::try_from(constraint.column())
                 .ok()
                 .and_then(|index| Some((index, columns.get(index)?)))
             else {
                 continue;
             };
-            let Some(operator) = operator(&constraint.operator(), column.column_type) else {
-                continue;
-            };
+            let Some(operator) = operator(&constraint.operator()) else { continue };
             if !column.constrainable || !constraint.is_usable() || arguments == CONSTRAINTS_MAX {
                 continue;
             }
+            // For an equality, a relation returns each spelling of a text, and SQLite keeps those
+            // that the collation allows. Only of a service does the host know the order of texts.
+            let is_understood = match (column.column_type, &self.source.service_table) {
+                (ColumnType::Text, _) if operator == Operator::Eq => true,
+                (ColumnType::Text, Some(table)) if !prefers_order => {
+                    (is_binary || self.source.ignores_case(index))
+                        && table.takes_bound(&self.source, index, has_equality)
+                }
+                (ColumnType::Text, _) => false,
+                (other, _) => other != ColumnType::Bytes || is_binary,
+            };
             let is_indexed = !UNINDEXED.contains(&(&name.schema, &name.name, &column.name));
-            if is_list && !is_indexed {
+            if !is_understood || (is_list && !is_indexed) {
                 continue;
             }
             arguments += 1;
@@ -310,14 +328,11 @@ fn declaration(source: &Source) -> String {
     format!("CREATE TABLE t({})", columns.join(","))
 }
 
-/// Returns the operator of a comparison that a scan can use, or `None` for others. Bounds on text
-/// are left to SQLite, which may order text without regard to case. For an equality, a relation
-/// returns each spelling of the text, and SQLite keeps those that the collation allows.
-fn operator(offered: &IndexConstraintOp, column_type: ColumnType) -> Option<Operator> {
+/// Returns the operator of a comparison that a scan can use, or `None` for others.
+fn operator(offered: &IndexConstraintOp) -> Option<Operator> {
     use IndexConstraintOp as Op;
     match offered {
         Op::SQLITE_INDEX_CONSTRAINT_EQ => Some(Operator::Eq),
-        _ if column_type == ColumnType::Text => None,
         Op::SQLITE_INDEX_CONSTRAINT_LT => Some(Operator::Lt),
         Op::SQLITE_INDEX_CONSTRAINT_LE => Some(Operator::Le),
         Op::SQLITE_INDEX_CONSTRAINT_GT => Some(Operator::Gt),
@@ -379,8 +394,14 @@ impl Scan {
             if argument == ValueRef::Null {
                 return Ok(());
             }
-            let definition = &self.source.relation.columns[column as usize];
-            if let Some(value) = fitting(value(argument), definition.column_type) {
+            let Source { relation, service_table, .. } = &*self.source;
+            let (value, at) = (value(argument), column as usize);
+            let column_type = relation.columns[at].column_type;
+            let is_text_bound = column_type == ColumnType::Text && operator != Operator::Eq;
+            if is_text_bound && !service_table.as_ref().is_some_and(|it| it.agrees_on(at, &value)) {
+                continue;
+            }
+            if let Some(value) = fitting(value, column_type) {
                 self.constraints.push(Constraint { column, operator, value });
             }
         }

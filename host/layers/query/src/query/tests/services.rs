@@ -1,12 +1,14 @@
 //! Tests of the shortcuts for the tables of a service, which the real SDK reads from memory.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use quorate_guest::testing::MemoryStore;
-use quorate_guest::{Context, Machine, WriteStore};
+use quorate_guest::{Context, Machine, Uuid, WriteStore};
 use quorate_wire::layout::INCOMPLETE_INDEXES;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use self::declarations::{Item, Owner, shop};
+use self::declarations::{Item, Owner, Person, shop};
 use super::*;
 
 mod declarations {
@@ -26,6 +28,16 @@ mod declarations {
     pub struct Owner {
         pub region: i32,
         pub name: String,
+    }
+
+    #[derive(Debug, Clone, PartialEq, Data, Codec)]
+    pub struct Person {
+        pub name: String,
+        pub nick: Option<String>,
+        pub token: Uuid,
+        pub serial: u128,
+        pub team: u32,
+        pub is_hidden: bool,
     }
 
     #[service]
@@ -49,6 +61,21 @@ mod declarations {
         const BY_SHELF: Index<(u32, u32), Owner, (u32, i32)> = Index::new(8);
         #[table(shelf, id)]
         pub const RENTERS: IndexedTable<(u32, u32), Owner> = IndexedTable::new(7, &[&BY_SHELF]);
+        #[index(name)]
+        const BY_NAME: Index<String, Person, String> = Index::new(10);
+        #[index(nick)]
+        const BY_NICK: Index<String, Person, String> = Index::new(11);
+        #[index(token)]
+        const BY_TOKEN: Index<String, Person, Uuid> = Index::new(12);
+        #[index(serial)]
+        const BY_SERIAL: Index<String, Person, u128> = Index::new(13);
+        #[index(team, name)]
+        const BY_TEAM: Index<String, Person, (u32, String)> = Index::new(14);
+        #[table(email, visible = |_context, _email, person| !person.is_hidden)]
+        pub const PEOPLE: IndexedTable<String, Person> =
+            IndexedTable::new(9, &[&BY_NAME, &BY_NICK, &BY_TOKEN, &BY_SERIAL, &BY_TEAM]);
+        #[table(folder, path)]
+        pub const FILES: Table<(Uuid, Vec<u8>), u64> = Table::new(15);
 
         #[query]
         fn owner(store: &dyn ReadStore, id: u32) -> Option<Owner> {
@@ -63,6 +90,8 @@ struct Shop {
     incomplete: Vec<u8>,
     /// False for the model, which gives SQLite all rows, and promises nothing.
     has_shortcuts: bool,
+    /// True to ignore bounds on strings, as the SDK of release 0.6.0 does.
+    has_old_sdk: AtomicBool,
     /// The pages that the module has returned, one for each call.
     pages: Mutex<Vec<Vec<Vec<Value>>>>,
 }
@@ -86,7 +115,15 @@ impl Relations for Shop {
         cursor: Option<&[u8]>,
     ) -> Result<Page, Failure> {
         let context = Context::default();
-        let page = shop::Module::scan(&context, &self.store, &relation.name, constraints, cursor)?;
+        let mut constraints = constraints.to_vec();
+        if self.has_old_sdk.load(Ordering::Relaxed) {
+            let is_string = |it: &RelationColumn| STRINGS.contains(&it.name.as_str());
+            constraints.retain(|it| {
+                it.operator == Operator::Eq
+                    || !relation.columns.get(it.column as usize).is_some_and(is_string)
+            });
+        }
+        let page = shop::Module::scan(&context, &self.store, &relation.name, &constraints, cursor)?;
         self.pages.lock().push(page.rows.clone());
         Ok(Page { rows: page.rows, next: page.next })
     }
@@ -98,10 +135,15 @@ impl Relations for Shop {
         ServiceTable::new(&shop::Module::api()?, relation, &self.incomplete)
     }
 
-    fn text_kind(&self, _: &Relation, _: usize) -> TextKind {
-        TextKind::Data
+    fn text_kind(&self, relation: &Relation, column: usize) -> TextKind {
+        if relation.columns[column].name == "folder" { TextKind::Uuid } else { TextKind::Data }
     }
 }
+
+/// The columns of strings in keys and indexes.
+const STRINGS: [&str; 4] = ["label", "email", "name", "nick"];
+/// The pieces of random texts.
+const PIECES: [&str; 12] = ["", "a", "a", "A", "b", "B", "\0", "ä", "\u{10ffff}", "%", "9", "10"];
 
 fn pick<T: Copy>(random: &mut StdRng, choices: &[T]) -> T {
     choices[random.random_range(0..choices.len())]
@@ -143,7 +185,8 @@ impl Shop {
         store.put(INCOMPLETE_INDEXES, incomplete);
         [true, false].map(|has_shortcuts| {
             let (store, incomplete) = (store.clone(), incomplete.to_vec());
-            Arc::new(Self { store, incomplete, has_shortcuts, pages: Mutex::default() })
+            let (has_old_sdk, pages) = (AtomicBool::new(false), Mutex::default());
+            Arc::new(Self { store, incomplete, has_shortcuts, has_old_sdk, pages })
         })
     }
 
@@ -169,11 +212,12 @@ impl Shop {
 fn random_condition(random: &mut StdRng) -> String {
     let column = pick(random, &["i.id", "i.owner", "i.price", "i.stock"]);
     let value = pick(random, &["-3", "0", "2", "17", "2.0", "1.5", "'2'", "5000000000", "NULL"]);
-    match random.random_range(0..9u32) {
+    match random.random_range(0..10u32) {
         0 => format!("i.label = '{}'", pick(random, &["a", "B", ""])),
         1 => format!("{column} IN (1, 2, {value})"),
         2 => format!("({column} = {value} OR i.price = 3)"),
         3 => format!("{column} IS {}", pick(random, &["NULL", "NOT NULL"])),
+        4 => random_text_condition(random, &["i.label"]),
         _ => format!("{column} {} {value}", pick(random, &["=", "=", "<", "<=", ">", ">="])),
     }
 }
@@ -217,6 +261,160 @@ fn random_queries_give_the_same_rows_with_and_without_the_shortcuts() {
             let sql = random_query(random);
             assert_eq!(shop.answer(&sql), model.answer(&sql), "seed {seed}: {sql}");
         }
+    }
+}
+
+fn random_text(random: &mut StdRng) -> String {
+    (0..random.random_range(1..4u32)).map(|_| pick(random, &PIECES)).collect()
+}
+
+fn random_uuid(random: &mut StdRng) -> Uuid {
+    Uuid::from_bytes([pick(random, &[0x00, 0x1f, 0x9a, 0xa0, 0xc3, 0xff]); 16])
+}
+
+fn store_of_texts(random: &mut StdRng) -> MemoryStore {
+    let mut store = MemoryStore::default();
+    for _ in 0..150 {
+        let nick = random_text(random);
+        let person = Person {
+            name: random_text(random),
+            nick: if random.random_bool(0.7) { Some(nick) } else { None },
+            token: random_uuid(random),
+            serial: pick(random, &[1, 9, 10, 100]),
+            team: random.random_range(0..4),
+            is_hidden: random.random_bool(0.2),
+        };
+        shop::PEOPLE.put(&mut store, &random_text(random), &person);
+
+        let mut path = random_text(random).into_bytes();
+        path.truncate(3);
+        shop::FILES.put(&mut store, &(random_uuid(random), path), &pick(random, &[9, u64::MAX]));
+    }
+    store
+}
+
+fn random_text_condition(random: &mut StdRng, columns: &[&str]) -> String {
+    let column = pick(random, columns);
+    let collation =
+        pick(random, &["", "", "", " COLLATE utf8mb4_general_ci", " COLLATE utf8mb4_bin"]);
+    let operator = pick(random, &["=", "<", "<=", ">", ">="]);
+    let [mut text, other] = [(); 2].map(|()| random_text(random).replace('\0', "\\0"));
+    // SQLite ends a comparison that ignores case at the first NUL, and a lookup does not.
+    if operator == "=" && collation.ends_with("_ci") {
+        text = text.replace("\\0", "");
+    }
+    if ["token", "folder"].contains(&column) {
+        let uuid = random_uuid(random).to_string();
+        text = if random.random_bool(0.7) { uuid } else { uuid.to_uppercase() };
+    }
+    match random.random_range(0..9u32) {
+        0 => format!("{column}{collation} LIKE '{text}{}'", pick(random, &["%", "_%", "\\%", ""])),
+        1 => format!("({column} LIKE '{text}%' OR {column} > '{other}')"),
+        2 => format!("{column} {} '{text}%'", pick(random, &["LIKE", "NOT LIKE"])),
+        3 => format!("{column} BETWEEN '{text}' AND '{other}'{collation}"),
+        4 => {
+            let numbers = ["2", "1.5", "NULL", "x'ff'", "CAST(10 AS SIGNED)"];
+            format!("{column} {} {}", pick(random, &["<", ">="]), pick(random, &numbers))
+        }
+        5 => format!("'{text}'{collation} {operator} {column}"),
+        _ => format!("{column}{collation} {operator} '{text}'"),
+    }
+}
+
+/// Returns a query of texts, UUIDs or bytes that has only one right answer.
+fn random_text_query(random: &mut StdRng) -> String {
+    const OF_PEOPLE: &[&str] = &["email", "name", "name", "nick", "token", "serial", "team"];
+    const OF_FILES: &[&str] = &["folder", "path"];
+    let people = ("people", OF_PEOPLE, "email");
+    let (table, columns, key) =
+        pick(random, &[people, people, ("files", OF_FILES, "folder, path")]);
+    let mut rows = format!("FROM {table} WHERE TRUE");
+    if table == "people" && random.random_bool(0.2) {
+        rows += " AND team = 2";
+    }
+    for _ in 0..random.random_range(0..3u32) {
+        rows += &format!(" AND {}", random_text_condition(random, columns));
+    }
+
+    let (first, second) = (pick(random, columns), pick(random, columns));
+    let way = pick(random, &["", " DESC"]);
+    let limit = pick(random, &["", " LIMIT 1", " LIMIT 10", " LIMIT 40, 5"]);
+    let order = format!("ORDER BY {first}{way}");
+    match random.random_range(0..6u32) {
+        0 => format!("SELECT {}({first}) {rows}", pick(random, &["MIN", "MAX", "COUNT"])),
+        1 => format!("SELECT {first}, COUNT(*) {rows} GROUP BY 1 {order}{limit}"),
+        2 => format!("SELECT DISTINCT {first} {rows} {order}{limit}"),
+        3 => format!("SELECT {first} {rows} {order}{limit}"),
+        4 => format!("SELECT {first}, {second} {rows} {order}, {second}{way}{limit}"),
+        _ => format!("SELECT * {rows} ORDER BY {first} COLLATE utf8mb4_general_ci, {key}{limit}"),
+    }
+}
+
+#[test]
+fn random_queries_of_texts_give_the_same_rows_with_and_without_the_shortcuts() {
+    for (seed, incomplete, has_old_sdk) in [
+        (1, &[][..], false),
+        (2, &[], false),
+        (3, &[10], false),
+        (4, &[11, 12, 14], false),
+        (5, &[], true),
+    ] {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let [shop, model] = Shop::with_model(store_of_texts(random), incomplete);
+        shop.has_old_sdk.store(has_old_sdk, Ordering::Relaxed);
+        for _ in 0..200 {
+            let sql = random_text_query(random);
+            assert_eq!(shop.answer(&sql), model.answer(&sql), "seed {seed}: {sql}");
+        }
+    }
+}
+
+#[test]
+fn a_join_bounds_texts_only_where_it_compares_their_bytes() {
+    let [shop, model] = Shop::with_model(store_of_texts(&mut StdRng::seed_from_u64(1)), &[]);
+    for operator in ["<", ">="] {
+        for other in ["f.path", "f.folder", "f.value", "f.path COLLATE utf8mb4_general_ci"] {
+            let join = "SELECT COUNT(*) FROM files f CROSS JOIN people p";
+            for sql in [
+                format!("{join} WHERE p.name {operator} {other}"),
+                format!("{join} WHERE {other} {operator} p.email"),
+            ] {
+                assert_eq!(shop.answer(&sql), model.answer(&sql), "{sql}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_range_or_the_first_rows_of_texts_read_few_rows() {
+    let mut store = MemoryStore::default();
+    for number in 0..2000u32 {
+        let token = Uuid::from_u128(u128::from(number));
+        let name = format!("n{:04}", 1999 - number);
+        let nick = Some(name.clone());
+        let person = Person { name, nick, token, serial: 0, team: number % 2, is_hidden: false };
+        shop::PEOPLE.put(&mut store, &format!("e{number:04}"), &person);
+        shop::FILES.put(&mut store, &(Uuid::nil(), number.to_be_bytes().to_vec()), &0);
+    }
+    let [shop, model] = Shop::with_model(store, &[]);
+    let nil = Uuid::nil();
+    for sql in [
+        "SELECT * FROM people ORDER BY name DESC LIMIT 10",
+        "SELECT MIN(name) FROM people",
+        "SELECT MAX(email) FROM people",
+        "SELECT * FROM people WHERE email > 'e1000' ORDER BY email LIMIT 10",
+        "SELECT * FROM people WHERE (name, email) > ('n1000', 'e') ORDER BY name, email LIMIT 10",
+        "SELECT COUNT(*) FROM people WHERE name BETWEEN 'n1000' AND 'n1010'",
+        "SELECT nick FROM people WHERE nick < 'n1' ORDER BY nick DESC LIMIT 10",
+        "SELECT name FROM people WHERE team = 1 ORDER BY name DESC LIMIT 10",
+        "SELECT team FROM people WHERE name > 'a' ORDER BY team LIMIT 10",
+        "SELECT MAX(token) FROM people",
+        format!("SELECT COUNT(*) FROM people WHERE token <= '{nil}'").as_str(),
+        format!("SELECT path FROM files WHERE folder = '{nil}' ORDER BY path DESC LIMIT 10")
+            .as_str(),
+    ] {
+        assert_eq!(shop.answer(sql), model.answer(sql), "{sql}");
+        assert!(shop.read_rows().len() <= 32, "{sql}: {} rows", shop.read_rows().len());
     }
 }
 
