@@ -41,6 +41,9 @@ const COPIES: usize = 2;
 const PATTERN: i32 = 1;
 /// The maximum time of a `SLEEP`. The deadline of the query usually ends it earlier.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
+/// The name of `match(prefix, column)`, which is always true. SQLite offers a call with this name
+/// to the column's table, which so learns the prefix of a `LIKE`. Clients cannot call it.
+pub(super) const PREFIX_HINT: &str = "match";
 
 type Answer = std::result::Result<Value, Failure>;
 
@@ -168,6 +171,10 @@ pub(super) fn find(name: &str) -> Option<&'static Function> {
 /// Registers the function that [`find`] returns for `name` in `connection`. Does nothing if there
 /// is none.
 pub(super) fn register(connection: &Connection, name: &str, guard: &Arc<Guard>) -> Result<()> {
+    if name == PREFIX_HINT {
+        let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
+        return connection.create_scalar_function(name, 2, flags, |_| Ok(Cell(Value::Int(1))));
+    }
     let Some(function) = find(name) else { return Ok(()) };
     let body = function.body;
     let least = function.least;

@@ -156,11 +156,13 @@ struct Kept {
 struct ScanPlan {
     /// The column and the operator for each argument of the scan.
     comparisons: Vec<(u32, Operator)>,
+    /// The positions of the arguments that are the prefix of a `LIKE`, and so also end a range.
+    prefixes: Vec<u32>,
     /// Further constraints, which exclude no row, but tell a service how to read.
     hints: Vec<Constraint>,
     descends: bool,
 }
-codec!(struct ScanPlan { comparisons, hints, descends });
+codec!(struct ScanPlan { comparisons, prefixes, hints, descends });
 
 impl ScanPlan {
     /// Makes the scan return its rows in the order that SQLite wants. Returns false if it cannot.
@@ -251,6 +253,8 @@ unsafe impl VTab for Table {
             }
             // For an equality, a relation returns each spelling of a text, and SQLite keeps those
             // that the collation allows. Only of a service does the host know the order of texts.
+            let is_prefix =
+                constraint.operator() == IndexConstraintOp::SQLITE_INDEX_CONSTRAINT_MATCH;
             let is_understood = match (column.column_type, &self.source.service_table) {
                 (ColumnType::Text, _) if operator == Operator::Eq => true,
                 (ColumnType::Text, Some(table)) if !prefers_order => {
@@ -258,11 +262,14 @@ unsafe impl VTab for Table {
                         && table.takes_bound(&self.source, index, has_equality)
                 }
                 (ColumnType::Text, _) => false,
-                (other, _) => other != ColumnType::Bytes || is_binary,
+                (other, _) => !is_prefix && (other != ColumnType::Bytes || is_binary),
             };
             let is_indexed = !UNINDEXED.contains(&(&name.schema, &name.name, &column.name));
             if !is_understood || (is_list && !is_indexed) {
                 continue;
+            }
+            if is_prefix {
+                plan.prefixes.push(arguments as u32);
             }
             arguments += 1;
             usage.set_argv_index(arguments);
@@ -336,7 +343,8 @@ fn operator(offered: &IndexConstraintOp) -> Option<Operator> {
         Op::SQLITE_INDEX_CONSTRAINT_LT => Some(Operator::Lt),
         Op::SQLITE_INDEX_CONSTRAINT_LE => Some(Operator::Le),
         Op::SQLITE_INDEX_CONSTRAINT_GT => Some(Operator::Gt),
-        Op::SQLITE_INDEX_CONSTRAINT_GE => Some(Operator::Ge),
+        // `MATCH` has the prefix of a `LIKE`, with which a range begins.
+        Op::SQLITE_INDEX_CONSTRAINT_GE | Op::SQLITE_INDEX_CONSTRAINT_MATCH => Some(Operator::Ge),
         _ => None,
     }
 }
@@ -390,7 +398,8 @@ impl Scan {
         (self.constraints, self.descends) = (plan.hints, plan.descends);
         self.pages.clear();
         (self.page, self.row, self.rest) = (0, 0, Rest::None);
-        for ((column, operator), argument) in plan.comparisons.into_iter().zip(arguments.iter()) {
+        let comparisons = plan.comparisons.into_iter().zip(arguments.iter());
+        for (position, ((column, operator), argument)) in (0u32..).zip(comparisons) {
             if argument == ValueRef::Null {
                 return Ok(());
             }
@@ -400,6 +409,13 @@ impl Scan {
             let is_text_bound = column_type == ColumnType::Text && operator != Operator::Eq;
             if is_text_bound && !service_table.as_ref().is_some_and(|it| it.agrees_on(at, &value)) {
                 continue;
+            }
+            if let Value::Text(prefix) = &value
+                && plan.prefixes.contains(&position)
+            {
+                // No text has this byte, so it follows each continuation of the prefix.
+                let value = Value::Bytes([prefix.as_bytes(), &[u8::MAX]].concat());
+                self.constraints.push(Constraint { column, operator: Operator::Lt, value });
             }
             if let Some(value) = fitting(value, column_type) {
                 self.constraints.push(Constraint { column, operator, value });

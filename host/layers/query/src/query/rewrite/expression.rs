@@ -209,8 +209,14 @@ impl Rewriter<'_> {
             }
             Expr::Like { negated, any, expr, pattern, escape_char } => {
                 absent(any, "LIKE ANY")?;
+                let is_plain = !negated && escape_char.is_none();
+                let hint = if is_plain { self.prefix_hint(&expr, &pattern) } else { None };
                 let escape = escape_char.map_or_else(|| self.text("\\"), |escape| *escape);
-                not(self.apply("matches like", vec![*expr, *pattern, escape]), negated)
+                let like = self.apply("matches like", vec![*expr, *pattern, escape]);
+                match hint {
+                    Some(hint) => self.binary(like, Op::And, hint)?,
+                    None => not(like, negated),
+                }
             }
             Expr::RLike { negated, expr, pattern, .. } => {
                 not(self.apply("regexp_like", vec![*expr, *pattern]), negated)
@@ -279,6 +285,23 @@ impl Rewriter<'_> {
         };
         *expr = enclosed(new);
         ControlFlow::Continue(())
+    }
+
+    /// Returns a call of [`function::PREFIX_HINT`], if `LIKE` compares a column by bytes with a
+    /// constant that begins with no wildcard.
+    fn prefix_hint(&mut self, column: &Expr, pattern: &Expr) -> Option<Expr> {
+        let is_exact = self.collated("matches like", &[column, pattern]) != "matches like";
+        let is_column = matches!(column, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
+        let Expr::Value(constant) = pattern else { return None };
+        let Literal::Placeholder(mark) = &constant.value else { return None };
+        let position = mark.strip_prefix('?')?.parse::<usize>().ok()?.checked_sub(1)?;
+        let Value::Text(text) = self.plan.parameters.get(position)? else { return None };
+        let prefix = text.split(['%', '_', '\\']).next()?.to_owned();
+        if !is_exact || !is_column || prefix.is_empty() {
+            return None;
+        }
+        let arguments = vec![self.text(&prefix), column.clone()];
+        Some(self.apply(function::PREFIX_HINT, arguments))
     }
 
     fn binary(&mut self, left: Expr, op: Op, right: Expr) -> Made {

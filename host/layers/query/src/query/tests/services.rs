@@ -406,6 +406,8 @@ fn a_range_or_the_first_rows_of_texts_read_few_rows() {
         "SELECT * FROM people WHERE (name, email) > ('n1000', 'e') ORDER BY name, email LIMIT 10",
         "SELECT COUNT(*) FROM people WHERE name BETWEEN 'n1000' AND 'n1010'",
         "SELECT nick FROM people WHERE nick < 'n1' ORDER BY nick DESC LIMIT 10",
+        "SELECT email FROM people WHERE name LIKE 'n100%' ORDER BY email LIMIT 5",
+        "SELECT nick FROM people WHERE nick LIKE 'n1%' ORDER BY nick DESC LIMIT 10",
         "SELECT name FROM people WHERE team = 1 ORDER BY name DESC LIMIT 10",
         "SELECT team FROM people WHERE name > 'a' ORDER BY team LIMIT 10",
         "SELECT MAX(token) FROM people",
