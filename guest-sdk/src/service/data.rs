@@ -155,8 +155,11 @@ fn whole(json: &Json) -> Option<i128> {
 }
 
 fn write_integer(number: i128, out: &mut String) {
-    let quote = if number.unsigned_abs() > EXACT_MAX.into() { "\"" } else { "" };
-    out.extend([quote, &number.to_string(), quote]);
+    if number.unsigned_abs() > EXACT_MAX.into() {
+        out.extend(["\"", &number.to_string(), "\""]);
+    } else {
+        out.push_str((number as i64).format_into(&mut core::fmt::NumBuffer::new()));
+    }
 }
 
 macro_rules! integers {

@@ -345,7 +345,7 @@ pub fn write_json_text(text: &str, out: &mut String) {
     out.reserve(text.len() + 2);
     out.push('"');
     let mut rest = text;
-    while let Some(at) = rest.bytes().position(|byte| matches!(byte, ..b' ' | b'"' | b'\\')) {
+    while let Some(at) = find_escaped(rest.as_bytes()) {
         out.push_str(&rest[..at]);
         match rest.as_bytes()[at] {
             sign @ (b'"' | b'\\') => out.extend(['\\', char::from(sign)]),
@@ -355,6 +355,26 @@ pub fn write_json_text(text: &str, out: &mut String) {
     }
     out.push_str(rest);
     out.push('"');
+}
+
+/// Returns the position of the first byte that a string of JSON must escape.
+fn find_escaped(bytes: &[u8]) -> Option<usize> {
+    // A module pays for each instruction, so plain text is passed over eight bytes at a time. The
+    // result of `below` is zero exactly if no byte of the word is below the limit.
+    let each = |byte: u8| u64::from_le_bytes([byte; 8]);
+    let below = |word: u64, limit: u8| word.wrapping_sub(each(limit)) & !word & each(0x80);
+    let is_plain = |word: u64| {
+        (below(word, b' ') | below(word ^ each(b'"'), 1) | below(word ^ each(b'\\'), 1)) == 0
+    };
+    let mut rest = bytes;
+    while let Some((word, further)) = rest.split_first_chunk()
+        && is_plain(u64::from_le_bytes(*word))
+    {
+        rest = further;
+    }
+
+    let at = rest.iter().position(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))?;
+    Some(bytes.len() - rest.len() + at)
 }
 
 /// Returns a failure in the form that applications get, from the module and from the host.
@@ -370,6 +390,16 @@ pub fn failure_json(failure: &Failure) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_byte_that_json_must_escape_is_found_at_each_position() {
+        for (byte, at) in (0..=u8::MAX).flat_map(|byte| (0..20).map(move |at| (byte, at))) {
+            let mut bytes = *b"a !#[]\x7f\x80\xa2\xdc\xffbcdefghij";
+            bytes[at] = byte;
+            let is_escaped = byte < b' ' || byte == b'"' || byte == b'\\';
+            assert_eq!(find_escaped(&bytes), is_escaped.then_some(at), "{byte} at {at}");
+        }
+    }
 
     #[test]
     fn a_reader_of_descriptions_skips_the_interface() {

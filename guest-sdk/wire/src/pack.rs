@@ -186,6 +186,12 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// Fails if the input ends inside the number, or if it exceeds 64 bits.
     pub fn unsigned(&mut self) -> Result<u64, DecodeError> {
+        // Most numbers are short lengths, and the loop would cost a module several times the fuel.
+        if let [only @ ..0x80, rest @ ..] = self.rest {
+            self.rest = rest;
+            return Ok(u64::from(*only));
+        }
+
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {
             let byte = self.byte()?;
