@@ -4,6 +4,7 @@ mod calls;
 pub mod keys;
 mod loading;
 pub mod migrations;
+mod results;
 pub mod scope;
 pub mod tables;
 pub mod values;
@@ -32,6 +33,8 @@ pub struct Program {
     pub declared: &'static DeclaredService,
     /// For each type, the names of its fields.
     atoms: Vec<Vec<Atom>>,
+    /// The same names in JSON, each with its colon.
+    json_names: Vec<Vec<String>>,
     /// The name of the member that names a variant.
     variant_atom: Atom,
     functions: Vec<Value>,

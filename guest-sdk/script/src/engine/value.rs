@@ -8,6 +8,7 @@ use std::mem::ManuallyDrop;
 use rquickjs_sys as sys;
 
 use super::context;
+use crate::utf16;
 
 /// Says that QuickJS holds an exception.
 pub struct Thrown;
@@ -118,6 +119,16 @@ impl Value {
         Self::checked(quickjs!(JS_NewStringLen(text.as_ptr().cast(), text.len() as _)))
     }
 
+    /// Returns the string for some bytes, or `None` if they are no UTF-8.
+    pub fn of_utf8(bytes: &[u8]) -> Option<Caught<Self>> {
+        Some(Self::checked(if bytes.is_ascii() {
+            quickjs!(JS_NewStringLen(bytes.as_ptr().cast(), bytes.len() as _))
+        } else {
+            let units = utf16::from_utf8(bytes)?;
+            quickjs!(JS_NewStringUTF16(units.as_ptr(), units.len() as _))
+        }))
+    }
+
     pub fn of_bytes(bytes: &[u8]) -> Caught<Self> {
         Self::checked(quickjs!(JS_NewUint8ArrayCopy(bytes.as_ptr(), bytes.len() as _)))
     }
@@ -129,6 +140,12 @@ impl Value {
             succeeded(quickjs!(JS_DefinePropertyValueUint32(array.0, position, item, flags)))?;
         }
         Ok(array)
+    }
+
+    pub fn of_pair(first: Self, second: Self) -> Caught<Self> {
+        // The array takes over both references, even if it fails.
+        let items = [first.into_raw(), second.into_raw()];
+        Self::checked(quickjs!(JS_NewArrayFrom(2, items.as_ptr())))
     }
 
     pub fn object() -> Caught<Self> {
@@ -245,24 +262,42 @@ impl Value {
 
     /// Returns a string, unless it has half of a surrogate pair, which UTF-8 cannot hold.
     pub fn text(&self) -> Option<String> {
-        if self.is_string() { String::from_utf8(self.text_bytes().ok()?).ok() } else { None }
+        self.with_text(str::to_owned)
+    }
+
+    /// Lends a string to `read`. Returns `None` for other values, and for half of a surrogate pair.
+    pub fn with_text<T>(&self, read: impl FnOnce(&str) -> T) -> Option<T> {
+        /// The first byte of each half of a surrogate pair, and of some Korean syllables.
+        const SURROGATE_LEAD: u8 = 0xed;
+
+        if !self.is_string() {
+            return None;
+        }
+        let checked = |bytes: &[u8]| {
+            if bytes.contains(&SURROGATE_LEAD) {
+                return str::from_utf8(bytes).ok().map(read);
+            }
+            // SAFETY: QuickJS writes valid UTF-8 for all but half of a surrogate pair.
+            Some(read(unsafe { str::from_utf8_unchecked(bytes) }))
+        };
+        self.with_text_bytes(checked).ok()?
     }
 
     /// Returns the text that `String(value)` gives.
     pub fn shown(&self) -> Caught<String> {
-        self.text_bytes().map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        self.with_text_bytes(|bytes| String::from_utf8_lossy(bytes).into_owned())
     }
 
-    fn text_bytes(&self) -> Caught<Vec<u8>> {
+    fn with_text_bytes<T>(&self, read: impl FnOnce(&[u8]) -> T) -> Caught<T> {
         let mut length = 0;
         let text = quickjs!(JS_ToCStringLen2(&raw mut length, self.0, false));
         if text.is_null() {
             return Err(Thrown);
         }
         // SAFETY: QuickJS has returned this many bytes.
-        let bytes = unsafe { std::slice::from_raw_parts(text.cast(), length as usize) }.to_vec();
+        let result = read(unsafe { std::slice::from_raw_parts(text.cast(), length as usize) });
         quickjs!(JS_FreeCString(text));
-        Ok(bytes)
+        Ok(result)
     }
 
     /// Returns the content of a `Uint8Array`.

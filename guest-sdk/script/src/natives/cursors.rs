@@ -123,11 +123,11 @@ pub(super) fn close(arguments: &[Value]) -> Caught<Value> {
 impl Cursor {
     fn advance(&mut self) -> Converted<Value> {
         let table = self.table;
-        while let Some((stored, row)) = self.next_stored() {
-            let key = match self.index {
-                Some(index) => index.key(&stored).expect("an index has the indexed value first"),
-                None => KeyBytes(stored[1..].to_vec()),
-            };
+        while let Some((mut key, row)) = self.next_stored() {
+            if let Some(index) = self.index {
+                key.0.insert(0, index.declared.tag);
+                key = index.key(&key.0).expect("an index has the indexed value first");
+            }
             if self.met_keys.as_mut().is_some_and(|met| !met.insert(key.0.clone())) {
                 continue;
             }
@@ -143,8 +143,8 @@ impl Cursor {
         Ok(Value::UNDEFINED)
     }
 
-    /// Returns the next stored key with its value.
-    fn next_stored(&mut self) -> Option<(Vec<u8>, ValueBytes)> {
+    /// Returns the next stored key, without its tag, and its value.
+    fn next_stored(&mut self) -> Option<(KeyBytes, ValueBytes)> {
         let (tag, store) = match self.index {
             Some(index) => (index.declared.tag, &ScopeStore::UNTYPED),
             None => (self.table.declared.tag, &self.table.store),
@@ -154,12 +154,14 @@ impl Cursor {
             .get_or_insert_with(|| Table::new(tag).scan_stored(store, &self.low, &self.high));
         let (key, value) = if self.is_reverse { rest.next_back() } else { rest.next() }?;
 
-        let stored = [&[tag], &key.0[..]].concat();
-        if self.is_reverse {
-            self.high.clone_from(&stored);
-        } else {
-            self.low = [&stored[..], &[0]].concat();
+        // The range shrinks to the keys beyond this one. Its low end is inclusive.
+        let end = if self.is_reverse { &mut self.high } else { &mut self.low };
+        end.clear();
+        end.push(tag);
+        end.extend_from_slice(&key.0);
+        if !self.is_reverse {
+            end.push(0);
         }
-        Some((stored, value))
+        Some((key, value))
     }
 }

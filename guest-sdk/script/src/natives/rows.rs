@@ -26,8 +26,7 @@ fn table_and_key(arguments: &[Value]) -> Converted<(&'static ScriptTable, KeyByt
 
 /// Returns `[key, row]`.
 pub(super) fn entry(table: &ScriptTable, key: &KeyBytes, row: &ValueBytes) -> Converted<Value> {
-    let pair = [table.types.key.to_script(&key.0)?, table.types.value.to_script(&row.0)?];
-    Ok(Value::of_items(pair.map(Ok))?)
+    Ok(Value::of_pair(table.types.key.to_script(&key.0)?, table.types.value.to_script(&row.0)?)?)
 }
 
 pub(super) fn get(arguments: &[Value]) -> Converted<Value> {

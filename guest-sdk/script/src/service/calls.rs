@@ -13,7 +13,7 @@ use super::program;
 use super::scope::{self, Scope, Store};
 use crate::declared::{DeclaredCall, DeclaredQueue, DeclaredService};
 use crate::engine::Value;
-use crate::types::{Described, read_whole, written};
+use crate::types::{Described, written};
 
 pub struct ScriptCall {
     declared: &'static DeclaredCall,
@@ -65,8 +65,7 @@ impl ScriptCall {
             let arguments = self.arguments.with_fields(Value::object()?, arguments)?;
             let result =
                 scope::call(self.declared.function, &[arguments, program().context.clone()])?;
-            let result = self.result.of_script(&result, "the result")?;
-            Ok(read_whole(&result, |input| self.result.read_reply(input, form))?)
+            self.result.reply(&result, form)
         })
     }
 }

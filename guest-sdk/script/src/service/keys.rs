@@ -39,25 +39,22 @@ impl KeyType {
 
     /// Returns the value for a whole key.
     pub fn to_script(self, mut key: &[u8]) -> Converted<Value> {
-        let mut parts = Vec::with_capacity(self.types().len());
-        for part in self.types() {
-            parts.push(part.to_script(&written(|out| part.value_of_key(&mut key, out))?)?);
-        }
-        if !key.is_empty() {
-            return Err(DecodeError::Trailing.into());
-        }
-
-        if parts.len() == 1 {
-            return Ok(parts.remove(0));
-        }
-        if self.is_tuple {
-            return Ok(Value::of_items(parts.into_iter().map(Ok))?);
-        }
-        let object = Value::object()?;
-        for (atom, part) in self.parts.atoms().iter().zip(parts) {
-            object.define(*atom, part)?;
-        }
-        Ok(object)
+        let mut take =
+            |part: Described| part.to_script(&written(|out| part.value_of_key(&mut key, out))?);
+        let value = match self.parts.fields() {
+            [only] => take(self.parts.at(only.of))?,
+            _ if self.is_tuple => {
+                Value::of_items(self.types().map(|part| take(part).map_err(Unfit::throw)))?
+            }
+            _ => {
+                let object = Value::object()?;
+                for (atom, part) in self.parts.atoms().iter().zip(self.types()) {
+                    object.define(*atom, take(part)?)?;
+                }
+                object
+            }
+        };
+        if key.is_empty() { Ok(value) } else { Err(DecodeError::Trailing.into()) }
     }
 
     /// Checks a whole key of the script, and returns its encoding.

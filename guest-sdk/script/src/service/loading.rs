@@ -101,11 +101,16 @@ pub fn declare(arguments: &[Value]) -> Caught<Value> {
     let atoms_of = |position| {
         declared.type_at(position as u32).field_names().into_iter().map(Atom::of).collect()
     };
+    let json_names_of = |position| {
+        let fields = declared.type_at(position as u32).fields();
+        fields.iter().map(|field| field.name.to_json() + ":").collect()
+    };
     let removals = declared.calls.iter().filter(|call| call.frees_space);
     let conversions = declared.conversions.iter();
     PROGRAM.set(Some(Box::leak(Box::new(Program {
         declared,
         atoms: (0..declared.types.len()).map(atoms_of).collect::<Caught<_>>()?,
+        json_names: (0..declared.types.len()).map(json_names_of).collect(),
         variant_atom: Atom::of("type")?,
         functions: functions.items()?.collect::<Caught<_>>()?,
         context: context.clone(),

@@ -12,7 +12,7 @@ use crate::types::{Described, Member, Type, written};
 
 /// The depth of a value that a script stores or returns. JSON from clients has the same limit. An
 /// object that contains itself ends here.
-const DEPTH_MAX: u32 = 128;
+pub(super) const DEPTH_MAX: u32 = 128;
 /// The number of characters of a wrong text that an error repeats.
 const SHOWN_CHARS_MAX: usize = 40;
 
@@ -85,14 +85,22 @@ impl Unfit {
 }
 
 /// Returns a `number` that is whole and within the range of `T`.
-fn whole<T: TryFrom<i64>>(value: &Value, range: &str) -> Converted<T> {
-    let number = value.number().filter(|number| *number == (*number as i64) as f64);
-    let fitting = number.and_then(|number| T::try_from(number as i64).ok());
-    fitting.ok_or_else(|| Unfit::expected(&format!("a whole number from {range}"), value))
+pub(super) fn fitting<T: TryFrom<i64>>(value: &Value) -> Option<T> {
+    let number = value.number().filter(|number| *number == (*number as i64) as f64)?;
+    T::try_from(number as i64).ok()
 }
 
-fn text(value: &Value) -> Converted<String> {
-    value.text().ok_or_else(|| match value.is_string() {
+fn whole<T: TryFrom<i64>>(value: &Value, range: &str) -> Converted<T> {
+    fitting(value).ok_or_else(|| Unfit::expected(&format!("a whole number from {range}"), value))
+}
+
+/// The entries of a `Map` are no properties, so it would be stored as an empty object.
+pub(super) fn is_plain_object(value: &Value) -> bool {
+    value.is_object() && !value.is_array() && !value.is_map()
+}
+
+pub(super) fn with_text<T>(value: &Value, read: impl FnOnce(&str) -> T) -> Converted<T> {
+    value.with_text(read).ok_or_else(|| match value.is_string() {
         true => Unfit::expected("a string without half of a surrogate pair", value),
         false => Unfit::expected("a string", value),
     })
@@ -132,9 +140,7 @@ impl Described {
             Type::U128 => {
                 program().bigint.call(&[Value::of_text(&u128::decode(input)?.to_string())?])?
             }
-            Type::Text => {
-                Value::of_text(str::from_utf8(input.bytes()?).map_err(|_| DecodeError::Utf8)?)?
-            }
+            Type::Text => Value::of_utf8(input.bytes()?).ok_or(DecodeError::Utf8)??,
             Type::Uuid => Value::of_text(&Uuid::decode(input)?.to_string())?,
             Type::Bytes => Value::of_bytes(input.bytes()?)?,
             Type::Array { bytes } => Value::of_bytes(input.raw(*bytes as usize)?)?,
@@ -179,7 +185,7 @@ impl Described {
         written(|out| self.write(value, DEPTH_MAX, out)).map_err(|unfit| unfit.within(subject))
     }
 
-    fn write(self, value: &Value, depth: u32, out: &mut Writer) -> Converted<()> {
+    pub(super) fn write(self, value: &Value, depth: u32, out: &mut Writer) -> Converted<()> {
         let wrong = |what: &str| Unfit::expected(what, value);
         match self.kind() {
             Type::Nothing => {}
@@ -199,9 +205,9 @@ impl Described {
                 let number = digits.parse::<u128>();
                 number.map_err(|_| wrong("a bigint from 0 to 2^128 - 1"))?.encode(out);
             }
-            Type::Text => out.text(&text(value)?),
+            Type::Text => with_text(value, |text| out.text(text))?,
             Type::Uuid => {
-                let uuid = Uuid::read_json(Json::String(text(value)?));
+                let uuid = Uuid::read_json(Json::String(with_text(value, str::to_owned)?));
                 uuid.map_err(|_| wrong("a UUID with hyphens"))?.encode(out);
             }
             Type::Bytes => out.bytes(&value.bytes().ok_or_else(|| wrong("a Uint8Array"))?),
@@ -239,14 +245,11 @@ impl Described {
                 }
             }
             Type::List { .. } => return Err(Unfit::expected("an array", value)),
-            // The entries of a `Map` are no properties, so it would be stored as an empty object.
-            _ if !value.is_object() || value.is_array() || value.is_map() => {
-                return Err(Unfit::expected("a plain object", value));
-            }
+            _ if !is_plain_object(value) => return Err(Unfit::expected("a plain object", value)),
             Type::Map { of } => {
                 let mut entries = BTreeMap::new();
                 for (name, value) in value.entries()? {
-                    entries.insert(text(&name)?, value);
+                    entries.insert(with_text(&name, str::to_owned)?, value);
                 }
                 out.count(entries.len());
                 for (name, value) in &entries {

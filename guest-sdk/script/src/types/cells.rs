@@ -1,7 +1,7 @@
 //! Shows stored values to SQL.
 
-use quorate_guest::service::{Form, StoredFields, VALUE};
-use quorate_guest::{Column, ColumnType, HttpAnswer, Reader, Reply, Value};
+use quorate_guest::service::{StoredFields, VALUE};
+use quorate_guest::{Column, ColumnType, Reader, Reply, Value};
 
 use super::{Decoded, Described, Type, read_whole};
 
@@ -61,11 +61,8 @@ impl Described {
         cells.collect()
     }
 
-    /// Reads the result of a call, and returns the answer to its client.
-    pub fn read_reply(self, input: &mut Reader<'_>, form: Form) -> Decoded<Reply> {
-        if form == Form::Json {
-            return Ok(Reply::http(HttpAnswer::json(200, self.read_as_json(input)?)));
-        }
+    /// Reads the result of a call, and returns the answer to a statement.
+    pub fn read_rows(self, input: &mut Reader<'_>) -> Decoded<Reply> {
         let (row, count) = match self.kind() {
             Type::Nothing => return Ok(Reply::done()),
             Type::Bytes => {

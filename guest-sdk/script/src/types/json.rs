@@ -89,9 +89,10 @@ impl Described {
         }
     }
 
-    /// Returns whether only a member that is left out can stand for a value.
-    fn is_absent(self, value: &[u8]) -> bool {
-        matches!(self.kind(), Type::Optional { of } if value == [0] && self.at(*of).takes_null())
+    /// Returns whether the type is an option for whose missing value only a member that is left out
+    /// can stand.
+    pub fn omits_none(self) -> bool {
+        matches!(self.kind(), Type::Optional { of } if self.at(*of).takes_null())
     }
 
     /// Returns the JSON for which a literal of SQL stands.
@@ -109,7 +110,8 @@ impl Described {
         self.write_json(input, &mut json).map(|()| json)
     }
 
-    fn write_json(self, input: &mut Reader<'_>, out: &mut String) -> Decoded<()> {
+    /// Reads a value, and appends its JSON.
+    pub fn write_json(self, input: &mut Reader<'_>, out: &mut String) -> Decoded<()> {
         match self.kind() {
             Type::Nothing => ().write_json(out),
             Type::Array { bytes } => input.raw(*bytes as usize)?.to_vec().write_json(out),
@@ -147,7 +149,7 @@ impl Described {
         let stored = StoredFields::read(input)?;
         for field in self.fields() {
             let (of, value) = (self.at(field.of), stored.bytes(&field.stored));
-            if !of.is_absent(value) {
+            if value != [0] || !of.omits_none() {
                 read_whole(value, |input| of.write_json(input, object.name(&field.name)))?;
             }
         }
