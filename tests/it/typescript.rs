@@ -269,6 +269,11 @@ fn a_published_project_shows_its_lines_its_exceptions_and_its_limits() {
         );
         assert!(!told.contains("Rust"), "{told}");
     }
+    for words in ["The sea. ", "Où est l'été ? ", "中文的句子。"] {
+        let text = words.repeat(((1 << 20) - 1000) / words.len());
+        assert_eq!(failure("putNote", json!({"text": text})), "200 ", "{words}");
+        assert!(probe.call("note", &json!({})).body == text, "{words}");
+    }
     let logs = frontend.module(&["logs", "probe"]).expect(0, &["a 1n", "src/helper.ts:2"]);
     assert!(!logs.contains("wasm function"), "{logs}");
 }

@@ -5,7 +5,9 @@
 
 use std::cell::Cell;
 
-use quorate_wire::fuel::{BESIDE_MAX, BYTE, CALL, JOB, RAISED_MAX, ROW, SEEK, WRITE, advice};
+use quorate_wire::fuel::{
+    BESIDE_MAX, BYTE, CALL, JOB, RAISED_MAX, ROW, SEEK, WRITE, advice, of_command,
+};
 use quorate_wire::{Failure, errors};
 
 use super::{Harness, MemoryStore};
@@ -26,9 +28,10 @@ pub(super) struct Fuel {
 }
 
 impl Fuel {
-    /// Returns the failure of the cluster if the last command has used too much.
-    pub fn check(self) -> Result<(), Failure> {
+    /// Returns the cluster's failure if the last command has used too much. A job has no bytes.
+    pub fn check(self, command_bytes: usize) -> Result<(), Failure> {
         let limit = if self.is_beside { self.declared.min(self.beside_max) } else { self.declared };
+        let limit = of_command(limit, self.declared, command_bytes);
         if self.used <= limit {
             return Ok(());
         }

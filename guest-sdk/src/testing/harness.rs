@@ -241,9 +241,9 @@ impl<M: Machine> Harness<M> {
     fn work(&mut self, work: Work) -> Result<Reply, Failure> {
         self.refresh_watched();
         self.lsn += 1;
-        let context = match work {
-            Work::Command(_) => self.context(),
-            Work::Job(_) => Context { caller: Caller::HOST, ..self.context() },
+        let (context, command_bytes) = match &work {
+            Work::Command(command) => (self.context(), command.len()),
+            Work::Job(_) => (Context { caller: Caller::HOST, ..self.context() }, 0),
         };
         // Keeps what the test has written directly to the store.
         self.store.savepoint();
@@ -251,8 +251,8 @@ impl<M: Machine> Harness<M> {
         (outcome, self.fuel.used) =
             twice(&mut self.store, |store| run::<M>(&context, store, &work));
         // A replay counts no fuel, so it must not run this work.
-        let work = if self.fuel.check().is_ok() { vec![work] } else { Vec::new() };
-        let outcome = self.fuel.check().and(outcome);
+        let work = if self.fuel.check(command_bytes).is_ok() { vec![work] } else { Vec::new() };
+        let outcome = self.fuel.check(command_bytes).and(outcome);
         if outcome.is_err() {
             self.store.roll_back();
         }

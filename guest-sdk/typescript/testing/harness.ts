@@ -19,6 +19,8 @@ const STEPS_MAX = 100_000;
 const INDEX_STEP_ROWS = 256;
 /** The fuel that a service asks for by default, and the most that it gets beside another module. */
 const [DEFAULT_FUEL, BESIDE_FUEL] = [100_000_000, 10_000_000];
+/** A large command has this fuel for each of its bytes, up to the default of a service. */
+const COMMAND_BYTE_FUEL = 100;
 
 const HOST: User = { id: 0n, name: "", roles: [], privileges: "all" };
 const ROOT: User = { id: 1n, name: "root", roles: [], privileges: "all" };
@@ -116,7 +118,7 @@ export class Harness<Exports = AnyCalls> {
   /**
    * The most fuel of a command or job: at first that of a module beside the default one. Set it to
    * the cluster's `module_fuel`, or to `Infinity` for the default module. The service's own
-   * `limits.fuel` holds too.
+   * `limits.fuel` holds too. As on a cluster, a command has at least 100 units for each byte.
    */
   fuelLimit: number = BESIDE_FUEL;
   /** The fuel that the last command or job has used. */
@@ -163,7 +165,8 @@ export class Harness<Exports = AnyCalls> {
   ): ResultOf<Calls<Exports>[Name]> {
     const request = requestOf(name, args);
     const { isCommand, bytes } = this.#run(this.caller, (it) => it.evaluate(request));
-    const reply = isCommand ? this.#runEntry(this.caller, (it) => it.apply(bytes)) : bytes;
+    const apply = (instance: Instance) => instance.apply(bytes);
+    const reply = isCommand ? this.#runEntry(this.caller, apply, bytes.length) : bytes;
     return this.#resultOf(name, reply) as ResultOf<Calls<Exports>[Name]>;
   }
 
@@ -319,7 +322,7 @@ export class Harness<Exports = AnyCalls> {
   }
 
   /** Runs a command or a job at the next LSN. Watched queries see the states before and after. */
-  #runEntry<T>(caller: User, call: (instance: Instance) => T): T {
+  #runEntry<T>(caller: User, call: (instance: Instance) => T, commandBytes = 0): T {
     for (const query of this.#watched) query.refresh();
     this.#lsn++;
     const counted = (instance: Instance): T => {
@@ -329,8 +332,9 @@ export class Harness<Exports = AnyCalls> {
         this.fuelUsed = instance.fuelUsed;
       }
     };
+    const fuelBySize = Math.min(COMMAND_BYTE_FUEL * commandBytes, DEFAULT_FUEL);
     const result = this.#run(caller, counted, {
-      fuel: Math.min(this.fuelLimit, this.#requestedFuel),
+      fuel: Math.min(Math.max(this.fuelLimit, fuelBySize), this.#requestedFuel),
     });
     for (const query of this.#watched) query.refresh();
     return result;

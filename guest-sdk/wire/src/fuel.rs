@@ -19,6 +19,16 @@ pub const BESIDE_MAX: u64 = 10_000_000;
 /// The highest value of that setting: about 50 milliseconds, for which all other modules wait.
 pub const RAISED_MAX: u64 = 100_000_000;
 
+/// The fuel that a large command has for each of its bytes, from level 10 on.
+const PER_COMMAND_BYTE: u64 = 100;
+
+/// Returns the fuel of a command with this size, if its module has `limit` and has asked for
+/// `requested`. The usual limit would not pay for checking and storing a command's largest text.
+pub fn of_command(limit: u64, requested: u64, bytes: usize) -> u64 {
+    let by_size = PER_COMMAND_BYTE.saturating_mul(bytes as u64);
+    limit.max(by_size.min(RAISED_MAX).min(requested))
+}
+
 /// Returns the words that follow the error of a command which has used up `limit`.
 pub fn advice(limit: u64, is_beside: bool) -> String {
     let is_capped = is_beside && limit >= BESIDE_MAX;

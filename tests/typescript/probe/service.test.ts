@@ -46,6 +46,63 @@ test("a value that does not fit its type is never stored, and the error names it
   }
 });
 
+test("a result has the JSON of its type, and the error for a wrong one names its place", () => {
+  const shown = (code: string) => probe().call("shown", { code });
+  const right = "count: 2 ** 32 - 1, change: -(2 ** 31), total: 2n ** 64n - 1n";
+  const row = { count: 2 ** 32 - 1, change: -(2 ** 31), total: 2n ** 64n - 1n, text: null };
+  const rows = `[{ ${right}, other: 1 }, { ${right}, twice: null }, { ${right}, twice: 0, text: '"é한' }]`;
+  assert.deepEqual(shown("[]"), []);
+  assert.deepEqual(shown(rows), [row, { ...row, twice: null }, { ...row, twice: 0, text: '"é한' }]);
+
+  for (const [code, message] of [
+    ["{}", /the result must be an array, not this object/],
+    ["[new Map()]", /the result\[0\] must be a plain object/],
+    [`[{ ${right} }, null]`, /the result\[1\] must be a plain object, not null/],
+    [`[{ ${right}, count: 2 ** 32 }]`, /\[0\].count must be a whole number from 0 to 2\^32 - 1/],
+    [`[{ ${right}, change: 0.5 }]`, /\[0\].change must be a whole number/],
+    [`[{ ${right}, twice: '1' }]`, /\[0\].twice must be a whole number/],
+    [`[{ ${right}, total: 1 }]`, /\[0\].total must be a bigint/],
+    [`[{ ${right}, text: 7 }]`, /\[0\].text must be a string, not 7/],
+    [`[{ ${right}, text: '한\\udc00' }]`, /\[0\].text must be a string without half of a/],
+  ] as const) {
+    aborts(() => shown(code), message);
+  }
+});
+
+test("returning a small row costs little fuel", () => {
+  const app = probe();
+  app.fuelLimit = Infinity;
+  app.call("fill", { count: 100 });
+  assert.equal(app.call("listed", { isReturned: true }).length, 300);
+  const withResult = app.fuelUsed;
+  app.call("listed", { isReturned: false });
+  const rowFuel = (withResult - app.fuelUsed) / 300;
+  assert.ok(rowFuel < 2500, `${rowFuel} units`);
+});
+
+test("a command of the largest size stores its text with the default fuel, in any language", () => {
+  const app = probe();
+  const bytes = (1 << 20) - 100;
+  for (const words of [
+    "The sea. ",
+    "Où est l'été ? ",
+    "中文的句子。",
+    "Привет мир ",
+    "한국어 글 ",
+    "😀",
+  ]) {
+    const text = words.repeat(bytes / Buffer.byteLength(words));
+    assert.doesNotThrow(() => app.call("putNote", { text }), words);
+    assert.ok(app.call("note") === text, words);
+  }
+});
+
+test("a stored text equals the same text of the script", () => {
+  const code = `[words.put('été', 1), new Set(['été']).has([...words.keys()][0]),
+    { été: 2 }[[...words.keys()][0]], btoa([...words.keys()][0])].slice(1)`;
+  assert.equal(run(code), "true,2,6XTp");
+});
+
 test("an exception shows the files and lines of its author, and none of the SDK", () => {
   const expected = [
     "the module aborted: panicked at src/helper.ts:2:",

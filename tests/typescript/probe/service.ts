@@ -13,9 +13,10 @@ const Wide = t.struct("Wide", {
   small: t.u8,
   text: t.string,
 });
+const Numbered = t.struct("Numbered", { value: t.u32 });
 const numbers = probe.table(1, "numbers", {
   key: { group: t.u8, id: t.i32 },
-  row: t.struct("Numbered", { value: t.u32 }),
+  row: Numbered,
   visible: () => true,
 });
 const byValue = numbers.index(2, ["value"]);
@@ -83,6 +84,41 @@ export const keep = probe.command("keep", { args: { wide: Wide }, result: Wide }
   wides.put(Uint8Array.of(0, 255), wide);
   return wides.get(Uint8Array.of(0, 255)) ?? fail("the row is gone");
 });
+
+const NOTE_ID = "67e55044-10b1-426f-9247-bb680e5fe0c8";
+export const putNote = probe.command("putNote", { args: { text: t.string } }, ({ text }) =>
+  notes.put(NOTE_ID, text),
+);
+export const note = probe.query(
+  "note",
+  { result: t.option(t.string) },
+  () => notes.get(NOTE_ID) ?? null,
+);
+
+const Shown = t.struct("Shown", {
+  twice: t.option(t.option(t.u32)),
+  count: t.u32,
+  change: t.i32,
+  text: t.option(t.string),
+  total: t.u64,
+});
+
+/** Returns the value of an expression, whatever its type is. */
+export const shown = probe.query(
+  "shown",
+  { args: { code: t.string }, result: t.list(Shown) },
+  ({ code }) => new Function(`return ${code}`)(),
+);
+
+/** Returns all rows in a command, whose fuel is counted. */
+export const listed = probe.command(
+  "listed",
+  { args: { isReturned: t.bool }, result: t.list(Numbered) },
+  ({ isReturned }) => {
+    const rows = Array.from(numbers.entries(), ([, row]) => row);
+    return isReturned ? rows : [];
+  },
+);
 
 /** Stores a row that has the value of an expression in one field, whatever its type is. */
 export const force = probe.command(

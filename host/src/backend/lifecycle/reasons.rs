@@ -10,7 +10,7 @@ use super::order::Order;
 use crate::backend::{Services, blocking};
 use crate::session::StatementContext;
 use crate::state_machine::{MachineView, Migration, TrapSite};
-use crate::types::{AckPolicy, Caller, Lsn, Outcome, Rejection, wording};
+use crate::types::{AckPolicy, Caller, Feature, Lsn, Outcome, Rejection, wording};
 
 /// Stands for a reason that this frontend does not have.
 const UNKNOWN: &str = "CHECK MODULE shows the reason";
@@ -29,7 +29,12 @@ impl Services {
             && let Some(active) = view.module(context.module.as_deref())
         {
             let advise = if active.module.is_script() { script_advice } else { fuel::advice };
-            let advice = advise(view.limits_of(active).fuel, active.is_beside);
+            let mut limit = view.limits_of(active).fuel;
+            if view.level().has(Feature::FuelBySize) {
+                let requested = active.module.description().limits.fuel;
+                limit = fuel::of_command(limit, requested, payload.len());
+            }
+            let advice = advise(limit, active.is_beside);
             failure.message = format!("{}. {advice}", failure.message);
         }
         // The reason comes last, because MySQL's clients cut a message at 512 bytes.

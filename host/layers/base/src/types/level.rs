@@ -134,6 +134,8 @@ pub enum Feature {
     Replacements,
     /// A deactivation may name its version, and another active version is a conflict.
     VersionConflicts,
+    /// A large command of a module beside the default one has fuel in proportion to its size.
+    FuelBySize,
 }
 
 impl Feature {
@@ -169,6 +171,7 @@ impl Feature {
             | Self::JobSeries
             | Self::Replacements
             | Self::VersionConflicts
+            | Self::FuelBySize
             | Self::CallOrder
             | Self::CautiousSwaps
             | Self::JobsWaitAfterLeap => Level::TENTH,

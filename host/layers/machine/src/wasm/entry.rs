@@ -54,6 +54,8 @@ pub struct EntryRun {
     written_bytes: u64,
     /// The fuel for all further calls together.
     fuel_left: u64,
+    /// True if a large command gets more fuel than `limits` has.
+    has_fuel_by_size: bool,
     answered_bytes: usize,
     /// True if the last call was rejected for a limit that all calls of the entry share.
     lacked_room: bool,
@@ -75,6 +77,7 @@ impl EntryRun {
             live: None,
             written_bytes: 0,
             fuel_left: u64::MAX,
+            has_fuel_by_size: false,
             answered_bytes: 0,
             lacked_room: false,
             tracer: None,
@@ -105,16 +108,24 @@ impl EntryRun {
         self.fuel_left == 0
     }
 
-    /// Returns whether the next call gets less fuel than its own limit.
-    pub(crate) fn is_short_of_fuel(&self) -> bool {
-        self.fuel_left < self.limits.fuel
+    /// Gives each further command fuel in proportion to its size, if that exceeds its limit.
+    pub(crate) fn grant_fuel_by_size(&mut self) {
+        self.has_fuel_by_size = true;
     }
 
-    /// Returns whether the next call gets its whole fuel even after `further_fuel` is spent, and
-    /// the calls so far have written and answered less than `bytes_max`.
-    pub(crate) fn has_room(&self, further_fuel: u64, bytes_max: u64) -> bool {
-        self.fuel_left.saturating_sub(further_fuel) >= self.limits.fuel
-            && self.written_bytes + (self.answered_bytes as u64) < bytes_max
+    /// Returns the limit on the fuel of one call. Only a command has bytes.
+    pub(crate) fn call_fuel(&self, command_bytes: usize) -> u64 {
+        if !self.has_fuel_by_size {
+            return self.limits.fuel;
+        }
+        let requested = self.module.description().limits.fuel;
+        quorate_wire::fuel::of_command(self.limits.fuel, requested, command_bytes)
+    }
+
+    /// Returns whether this much fuel is left, and the calls so far have written and answered less
+    /// than `bytes_max`.
+    pub(crate) fn has_room(&self, fuel: u64, bytes_max: u64) -> bool {
+        self.fuel_left >= fuel && self.written_bytes + (self.answered_bytes as u64) < bytes_max
     }
 
     /// Returns whether the last call was rejected because earlier calls had filled the entry. The
@@ -330,7 +341,7 @@ impl EntryRun {
         let at = At { lsn, index, export: mode.export(), origin, command };
         let module = Arc::clone(&self.module);
         let program = &module.compiled()?.apply;
-        let granted = self.limits.fuel.min(self.fuel_left);
+        let granted = self.call_fuel(command.map_or(0, <[u8]>::len)).min(self.fuel_left);
         self.lacked_room = false;
         self.tracer.iter().for_each(|tracer| tracer.begin(at.export, granted));
         let mut live = match self.live.take().map_or_else(|| self.start(), Ok) {

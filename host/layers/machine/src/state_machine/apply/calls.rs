@@ -78,7 +78,11 @@ impl CallRunner<'_> {
         context: EntryContext,
         payload: &[u8],
     ) -> Result<(Outcome, Effects), Fault> {
-        let (fuel_before, is_short) = (self.run.fuel_left(), self.run.is_short_of_fuel());
+        if self.level.has(Feature::FuelBySize) {
+            self.run.grant_fuel_by_size();
+        }
+        let fuel_before = self.run.fuel_left();
+        let is_short = fuel_before < self.run.call_fuel(payload.len());
         let (outcome, effects) = self.run.apply(self.overlay, context, payload)?;
         let fuel = fuel_before - self.run.fuel_left();
         (self.note_call)(self.run, payload, fuel);

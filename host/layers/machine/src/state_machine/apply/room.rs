@@ -11,7 +11,7 @@ use super::calls::BATCH_FUEL_MAX;
 use super::entry::Guest;
 use crate::state_machine::culprit::at_place;
 use crate::state_machine::words;
-use crate::types::{Action, Feature, Writes};
+use crate::types::{Action, BatchedCall, Feature, Writes};
 
 // These numbers change outcomes, so they belong to level 10.
 
@@ -46,6 +46,21 @@ impl Run<'_> {
         // The calls of a module also share fuel, and limits that count what a batch has undone.
         let further_fuel = if matches!(action, Action::Batch(_)) { BATCH_FUEL_MAX } else { 0 };
         let run = guest.beside.get(&digest).or(guest.default.as_ref());
-        is_full || run.is_some_and(|run| !run.has_room(further_fuel, FULL_ENTRY_BYTES))
+        let Some(run) = run else { return is_full };
+        let fuel = further_fuel + run.call_fuel(largest_call_bytes(action));
+        is_full || !run.has_room(fuel, FULL_ENTRY_BYTES)
+    }
+}
+
+fn largest_call_bytes(action: &Action) -> usize {
+    let bytes_of = |call: &BatchedCall| match call {
+        BatchedCall::Command(payload) => payload.len(),
+        BatchedCall::Refused(_) => 0,
+    };
+    match action {
+        Action::Module { payload, .. } => payload.len(),
+        Action::Keyed(command) => command.payload.len(),
+        Action::Batch(command) => command.batch.calls.iter().map(bytes_of).max().unwrap_or(0),
+        Action::Host(_) | Action::Clock(_) => 0,
     }
 }

@@ -186,6 +186,25 @@ fn the_fuel_of_one_module_beside_is_raised_from_the_ninth_level_on() {
 }
 
 #[test]
+fn a_large_command_beside_has_fuel_for_its_bytes_from_the_tenth_level_on() {
+    let granted = |cluster: &mut Cluster, bytes: usize| {
+        let command = cluster.client.command(module(&first_b(), "n".repeat(bytes)));
+        let entry = cluster.log.commands(&[command]);
+        cluster.node.applier.explain(entry).unwrap().unwrap().commands[0].runs[0].granted
+    };
+    let raise = |cluster: &mut Cluster, from, to| {
+        assert_eq!(affected(&cluster.host(HostCommand::ChangeEpoch { from, to })), 1);
+    };
+    let mut cluster = both();
+    raise(&mut cluster, Level::FOURTH, Level::NINTH);
+    assert_eq!(granted(&mut cluster, 150_000), BESIDE_FUEL_MAX);
+
+    raise(&mut cluster, Level::NINTH, Level::TENTH);
+    let fuel = [1, 100_000, 150_000, 1_040_000].map(|bytes| granted(&mut cluster, bytes));
+    assert_eq!(fuel, [BESIDE_FUEL_MAX, BESIDE_FUEL_MAX, 15_000_000, 100_000_000]);
+}
+
+#[test]
 fn a_name_and_a_database_belong_to_one_active_module() {
     let with_relation = |name: &str, database: &str| {
         let mut description = describe(name, "1.0.0", 1, &[]);
