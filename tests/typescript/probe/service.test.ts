@@ -50,7 +50,8 @@ test("a result has the JSON of its type, and the error for a wrong one names its
   const shown = (code: string) => probe().call("shown", { code });
   const right = "count: 2 ** 32 - 1, change: -(2 ** 31), total: 2n ** 64n - 1n";
   const row = { count: 2 ** 32 - 1, change: -(2 ** 31), total: 2n ** 64n - 1n, text: null };
-  const rows = `[{ ${right}, other: 1 }, { ${right}, twice: null }, { ${right}, twice: 0, text: '"é한' }]`;
+  const rows = `[{ ${right}, other: 1 }, { ${right}, twice: null },
+    { ${right}, twice: 0, text: '"é한' }]`;
   assert.deepEqual(shown("[]"), []);
   assert.deepEqual(shown(rows), [row, { ...row, twice: null }, { ...row, twice: 0, text: '"é한' }]);
 
