@@ -26,7 +26,6 @@ mod natives;
 mod service;
 pub mod source_lines;
 pub mod types;
-pub mod utf16;
 
 #[cfg(target_family = "wasm")]
 quorate_guest::export!(service::ScriptMachine);

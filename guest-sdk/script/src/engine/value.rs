@@ -5,10 +5,10 @@
 use std::ffi::{CStr, c_int};
 use std::mem::ManuallyDrop;
 
+use encoding_rs::mem::convert_utf8_to_utf16_without_replacement;
 use rquickjs_sys as sys;
 
 use super::context;
-use crate::utf16;
 
 /// Says that QuickJS holds an exception.
 pub struct Thrown;
@@ -124,8 +124,10 @@ impl Value {
         Some(Self::checked(if bytes.is_ascii() {
             quickjs!(JS_NewStringLen(bytes.as_ptr().cast(), bytes.len() as _))
         } else {
-            let units = utf16::from_utf8(bytes)?;
-            quickjs!(JS_NewStringUTF16(units.as_ptr(), units.len() as _))
+            // One pass checks and converts. QuickJS would take several, after a check of ours.
+            let mut units = vec![0; bytes.len()];
+            let length = convert_utf8_to_utf16_without_replacement(bytes, &mut units)?;
+            quickjs!(JS_NewStringUTF16(units.as_ptr(), length as _))
         }))
     }
 
