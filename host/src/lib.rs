@@ -7,7 +7,7 @@
 #![warn(missing_docs)]
 
 pub use quorate_base::{
-    compile_cache, config, faults, incoming, outside, prometheus, proto, security, types,
+    compile_cache, config, faults, incoming, outside, prometheus, proto, receivers, security, types,
 };
 pub use quorate_clients::{access, grpc, http, mysql, rest, session};
 pub use quorate_cluster::cluster;

@@ -36,9 +36,11 @@ fn ports_files_and_locks_that_may_come_later_are_no_wrong_settings() {
     fs::create_dir(path("tls")).expect("a test may create folders");
     fs::write(path("tls/cluster.secret"), secret()).expect("a test may write files");
     fs::write(path("engines"), "").expect("a test may write files");
+    fs::write(path("receivers"), "").expect("a test may write files");
     let named = [
         ("tls_dir", path("tls")),
         ("lake_engines_file", path("engines")),
+        ("receivers_file", path("receivers")),
         ("sys_log_dir", path("logs")),
         ("pid_dir", path("run")),
     ];

@@ -30,7 +30,7 @@ const ABOUT_THE_LAKE: [&str; 9] = [
 ];
 
 /// Released names, the ways to the files above, and a hash function. Any file may use them.
-const FIXED_NAMES: [&str; 15] = [
+const FIXED_NAMES: [&str; 14] = [
     "blake3",
     ", lake};",
     "TAKE OVER WAREHOUSE",
@@ -38,7 +38,6 @@ const FIXED_NAMES: [&str; 15] = [
     "LakeWorkerConfig",
     "lake_worker",
     "lake_engines_file",
-    "lake_webhooks_file",
     "check_warehouse",
     "offers_lake",
     "feature = \"lake\"",

@@ -28,7 +28,7 @@ const ALL: [Layered; 7] = [
     of_crate(
         "host/layers/base/src/",
         "log_line|log_target logging compile_cache|prometheus faults types config|contract \
-         security|outside proto incoming testing",
+         security|outside receivers|proto incoming testing",
     ),
     of_crate(
         "host/layers/machine/src/",
@@ -37,13 +37,13 @@ const ALL: [Layered; 7] = [
     ),
     of_crate(
         "host/layers/clients/src/",
-        "logging|faults|types|config|contract|security|outside|proto|incoming|query \
+        "logging|faults|types|config|contract|security|outside|proto|receivers|incoming|query \
          storage|documents|wasm|state_machine|maintenance|raft|cluster access session \
          mysql|grpc|http|rest",
     ),
     of_crate(
         "host/src/",
-        "compile_cache|faults|types|config|contract|security|outside|proto|incoming|storage|documents \
+        "compile_cache|faults|types|config|contract|security|outside|proto|receivers|incoming|storage|documents \
          wasm|state_machine|maintenance|raft|cluster|query|access|session backend|mysql|grpc|http|rest \
          server format2",
     ),

@@ -62,12 +62,12 @@ pub fn after_log_error(error: anyhow::Error, config: &Config) -> Exit {
     judge(error, config.has_run_with(&["sys_log_dir"]))
 }
 
-/// Returns the exit of a start that cannot use the files of its worker. A file that cannot be read
+/// Returns the exit of a start that cannot use the file of its worker. A file that cannot be read
 /// may come later, but a wrong line stays wrong.
 pub fn after_worker_error(error: anyhow::Error, config: &Config) -> Exit {
     let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
     let is_unread = causes.any(|cause| cause.kind() != io::ErrorKind::InvalidData);
-    judge(error, is_unread && config.has_run_with(&["lake_engines_file", "lake_webhooks_file"]))
+    judge(error, is_unread && config.has_run_with(&["lake_engines_file"]))
 }
 
 /// Returns the exit of a start whose data directory is locked by another frontend.

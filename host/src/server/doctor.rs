@@ -103,7 +103,7 @@ fn secrets(config: &Config) -> Vec<Finding> {
         &config.storage_keys_file,
         &config.engine_keys_file,
         &config.lake_worker.engines_file,
-        &config.lake_webhooks_file(),
+        &config.receivers_file(),
     ];
     let of_tls = config.tls.dir.iter();
     let of_tls = of_tls.flat_map(|dir| [NODE.1, "server.key", SECRET].map(|name| dir.join(name)));

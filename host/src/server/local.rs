@@ -11,6 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::backend::interrupted;
 use crate::cluster::Cluster;
 use crate::cluster::changes::next_entry;
+use crate::receivers::Receivers;
 use crate::session::trace::NamedRoute;
 use crate::session::{Consistency, Sessions};
 
@@ -52,6 +53,11 @@ impl Local {
         let run = async move { sessions.execute_local(name, &sql, (consistency, timeout)).await };
         let ended = AbortOnDropHandle::new(self.runtime.spawn(run)).await;
         ended.unwrap_or_else(|error| Err(interrupted(&error)))
+    }
+
+    /// Returns the receivers of the frontend, which follow the changes of their file.
+    pub fn receivers(&self) -> Arc<Receivers> {
+        Arc::clone(&self.cluster.environment().receivers)
     }
 
     /// Returns the LSN that the frontend has applied.

@@ -14,13 +14,14 @@ use crate::config::reader::{self, Entry};
 use crate::config::secrets::shown_path;
 use crate::config::{ADDRESS_KEYS, Config, ConfigError, Port, has_data, text};
 use crate::documents::{EngineKeys, Stores};
+use crate::receivers::Receivers;
 use crate::security::{Tls, TlsEffect};
 use crate::state_machine::StateSummary;
 use crate::storage::{Note, Notes, StateDirectories, StateStore};
 use crate::types::{Address, NodeId};
 
 /// The keys, besides those of the ports, without which a frontend starts but fails some callers.
-const SERVING_KEYS: [&str; 8] = [
+const SERVING_KEYS: [&str; 9] = [
     "tls_dir",
     "trusted_networks",
     "peer_networks",
@@ -29,6 +30,7 @@ const SERVING_KEYS: [&str; 8] = [
     "allowed_origins",
     "storage_keys_file",
     "engine_keys_file",
+    "receivers_file",
 ];
 
 /// Checks the files of a configuration. Returns warnings about them. `joins` is true if the start
@@ -79,6 +81,7 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
         of_key("root_password_file", first_password(config, joins)),
         of_keys("storage_keys_file", storage, Stores::of_frontend(config).check_keys()),
         of_keys("engine_keys_file", engines, EngineKeys::check(engines)),
+        ("receivers_file", Receivers::open(config).map(|receivers| receivers.warnings())),
         ("tls_dir", certificates(config, joins)),
         ("priority_networks", lost_address(config, joins)),
         ("settings", lost_settings(config, joins)),

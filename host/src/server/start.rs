@@ -48,6 +48,7 @@ use crate::documents::Stores;
 use crate::incoming::{ConnectionLimits, Origin, accept};
 use crate::maintenance::backup::Backups;
 use crate::raft::{self, NodeOptions, Profile, SecureTcp, Timing};
+use crate::receivers::Receivers;
 use crate::security::Tls;
 use crate::session::{Audit, FrontendServices, Sessions};
 use crate::state_machine::read_mark;
@@ -134,7 +135,7 @@ impl Frontend {
     ) -> Result<Self, StartError> {
         let config = &options.config;
         let (tls, watching) = watched_tls(config)?;
-        let (registered, environment) = (registered(config), environment(config, &tls));
+        let (registered, environment) = (registered(config), environment(config, &tls)?);
         let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
         let clients = ClientRuntime::start(config.budget.threads)?;
         let limits = ConnectionLimits::of_process(clients.handle());
@@ -380,8 +381,9 @@ fn cause(error: StartError, log: &Log, state: &StateDirectories) -> StartError {
 }
 
 /// Returns the environment of this machine. Connections profit from its look-ups of names.
-fn environment(config: &Config, tls: &Tls) -> Environment {
-    Environment::here(DynamicConfig::new(config.clone()), tls.names().clone())
+fn environment(config: &Config, tls: &Tls) -> Result<Environment, StartError> {
+    let here = Environment::here(DynamicConfig::new(config.clone()), tls.names().clone());
+    Ok(Environment { receivers: Arc::new(Receivers::open(config)?), ..here })
 }
 
 /// Adds the tasks that a simulation does not have.
@@ -400,6 +402,7 @@ fn add_tasks(
     tasks.add_loop("damaged data", heal::delete_damaged(cluster.clone()));
     tasks.add_loop("text files", super::scrub::watch_texts(cluster.clone()));
     super::budget::watch(tasks, cluster, &sessions.settings().memory);
+    tasks.add_loop("receivers", Arc::clone(&cluster.environment().receivers).watch());
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
     tasks.add_loop("certificates", certificates.run_in(cluster.clone()));

@@ -4,9 +4,7 @@ pub mod apart;
 mod engines;
 pub mod inside;
 mod metrics;
-mod reread;
 mod rules;
-mod values;
 mod webhooks;
 
 use std::panic::AssertUnwindSafe;

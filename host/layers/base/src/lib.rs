@@ -1,5 +1,5 @@
 //! The lowest layers of the host: its types and their bytes, the configuration, TLS, the messages
-//! of gRPC, and connections to and from outside.
+//! of gRPC, connections to and from outside, and the receivers of requests.
 //!
 //! This crate may use no other layer.
 
@@ -14,6 +14,7 @@ pub mod logging;
 pub mod outside;
 pub mod prometheus;
 pub mod proto;
+pub mod receivers;
 pub mod security;
 #[cfg(any(test, feature = "fault-injection"))]
 pub mod testing;

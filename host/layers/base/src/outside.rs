@@ -1,6 +1,6 @@
 //! The HTTP client for all services outside of the cluster: object stores and their token services,
-//! identity providers, engines and other catalogs. `docs/operate/network.md` describes its
-//! settings.
+//! identity providers, receivers, engines and other catalogs. `docs/operate/network.md` describes
+//! its settings.
 
 mod error;
 mod proxies;
@@ -23,6 +23,9 @@ use tokio::sync::OnceCell;
 
 /// The usual time limit for a connection, with its proxy and TLS.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time for which a client that sends only once keeps an unused connection. Servers close theirs
+/// after two seconds or more, and a request that meets such a close has an unknown outcome.
+const IDLE_MAX: Duration = Duration::from_secs(1);
 /// Maximum number of redirections of one request.
 const REDIRECTS_MAX: usize = 10;
 /// The headers with which a repeated write would be refused because the first one has succeeded.
@@ -48,6 +51,8 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// False if a redirection is the answer.
     pub follows_redirects: bool,
+    /// True if no request is repeated once a byte of it has left, whatever its method is.
+    pub sends_once: bool,
     /// Time limit for a request with its answer.
     pub timeout: Duration,
     /// The setting that errors name as the place for a private CA.
@@ -66,6 +71,7 @@ impl Options {
             trust: Trust::Machine(Vec::new()),
             connect_timeout: CONNECT_TIMEOUT,
             follows_redirects: false,
+            sends_once: false,
             timeout,
             ca_setting: ca_setting.to_owned(),
             proxies: Arc::new(Proxies::of(|name| std::env::var(name).ok())),
@@ -92,6 +98,11 @@ impl Options {
         let mut builder = ClientBuilder::new().user_agent("quorate").proxy(proxy);
         builder = builder.redirect(redirects);
         builder = builder.timeout(self.timeout).connect_timeout(self.connect_timeout);
+        if self.sends_once {
+            // With HTTP/2, the end of one connection would leave many requests in doubt.
+            builder = builder.retry(reqwest::retry::never()).http1_only();
+            builder = builder.pool_idle_timeout(IDLE_MAX);
+        }
         if let Some(store) = &self.store {
             builder = store.tune(builder)?;
         }
@@ -175,12 +186,18 @@ impl Client {
         Ok((answer.status(), body))
     }
 
-    async fn send(&self, url: &Url, request: HttpRequest) -> Result<HttpResponse, CallError> {
+    /// Sends a request to its `url`, and returns once the head of the answer has come.
+    pub(crate) async fn send(
+        &self,
+        url: &Url,
+        request: HttpRequest,
+    ) -> Result<HttpResponse, CallError> {
         let options = &self.options;
         if let Some(cause) = options.store.as_ref().and_then(|store| store.objection(url)) {
             return Err(options.refusal(url, &cause));
         }
-        let again = is_repeatable(&request).then(|| request.clone());
+        let may_repeat = !options.sends_once && is_repeatable(&request);
+        let again = may_repeat.then(|| request.clone());
         let mut answer = HttpService::call(&self.kept, request).await;
         if let Some(request) = again.filter(|_| answer.as_ref().is_err_and(error::is_broken)) {
             let fresh = self.fresh.get_or_try_init(|| async { options.build(false) }).await?;

@@ -5,7 +5,9 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{config, contract, faults, incoming, logging, proto, security, types};
+use quorate_base::{
+    config, contract, faults, incoming, logging, proto, receivers, security, types,
+};
 use quorate_documents::documents;
 use quorate_machine::{state_machine, wasm};
 use quorate_raft::raft;

@@ -16,13 +16,14 @@ pub use compactor::Compactor;
 use file::{ALL, Engine, Kind};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use quorate::config::reader::reread::Reread;
+use quorate::config::reader::values;
 use quorate::mysql::client::{Connection, Login};
 use quorate_lake::Place;
 use quorate_lake::worker::{Ending, Engines, Offer, Outcome, TableAccess, Task};
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
-use super::reread::Reread;
 use crate::client::tls;
 
 /// Time limit for a connection to an engine, with its login.
@@ -52,7 +53,7 @@ pub struct File {
 impl File {
     /// Reads the file, if there is one. An error contains no value of it.
     pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
-        let sections = Reread::open(path, "engines", file::parse)?;
+        let sections = Reread::open(path, "engines", |text| file::parse(text, values::of_process))?;
         Ok(Self { sections, cancels: TaskTracker::new(), compactor: None })
     }
 

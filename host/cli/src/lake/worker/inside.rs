@@ -39,8 +39,7 @@ const THREADS_MAX: usize = 16;
 /// Time between two looks for the first module of a new frontend.
 const MODULE_PAUSE: Duration = Duration::from_millis(200);
 
-/// Checks the settings of the worker, and the files with its engines and receivers. Returns
-/// warnings about them.
+/// Checks the settings of the worker, and the file with its engines. Returns warnings about it.
 pub fn check(config: &Config) -> anyhow::Result<Vec<String>> {
     let own = &config.lake_worker;
     ensure!(
@@ -49,11 +48,9 @@ pub fn check(config: &Config) -> anyhow::Result<Vec<String>> {
          lake_worker = false",
         config.source_of("lake_worker_mem_limit"),
     );
-    let receivers = webhooks::File::open(config.lake_webhooks_file())
-        .map_err(|error| error.context(config.source_of("lake_webhooks_file").to_owned()))?;
     let engines = engines::File::open(own.engines_file.clone())
         .map_err(|error| error.context(config.source_of("lake_engines_file").to_owned()))?;
-    Ok([receivers.warnings(), engines.warnings()].concat())
+    Ok(engines.warnings())
 }
 
 /// A running worker.
@@ -124,8 +121,7 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         lease: LEASE,
         memory_bytes: Some(config.lake_worker.mem_limit),
     };
-    let (receivers, name) =
-        (webhooks::File::open(config.lake_webhooks_file())?, settings.name.clone());
+    let (receivers, name) = (own.local.receivers(), settings.name.clone());
     let (local, shown) = (own.local.clone(), own.local.clone());
     let texts = Arc::new(Mutex::new(no_metrics()));
     let show = move |part: usize, text| {
@@ -148,7 +144,7 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         tokio::select! {
             () = work(&worker, &engines, stop.cancelled()) => {}
             () = rules::watch(&*own, |text| show_part(1, text)) => {}
-            () = receivers.serve(&*own, &name, |text| show_part(2, text)) => {}
+            () = webhooks::serve(receivers, &*own, &name, |text| show_part(2, text)) => {}
         }
     });
     runtime.shutdown_background();

@@ -1,21 +1,20 @@
 //! Gives the sender of webhooks the operator's receivers, and renders the metrics of webhooks.
 
-mod file;
-mod receiver;
-
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use quorate::prometheus::MetricsText;
+use quorate::receivers::{self, ANSWER_BODY_BYTES_MAX, HttpTransport, Request, SendOutcome};
+use quorate::types::wall_clock_us;
 use quorate_lake::webhooks::{Receivers, Sender, Webhook};
 use quorate_lake::worker::Cluster;
-use receiver::Receiver;
+use tokio::time::timeout;
 
-use super::reread::Reread;
+/// Time limit for a post, whatever the receiver's own is. A delivery must end within its lease.
+const POST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The end of a name, the type, the help and the value of a metric.
 type Metric = (&'static str, &'static str, &'static str, fn(&Webhook) -> u64);
@@ -28,47 +27,65 @@ const METRICS: [Metric; 5] = [
     ("gaps_total", "counter", "Accepted events that tell of a gap.", |it| it.gaps),
 ];
 
-type Sections = BTreeMap<String, Arc<Receiver>>;
+/// Delivers events, and passes the metrics to `show`. Never returns.
+pub async fn serve(
+    receivers: Arc<receivers::Receivers>,
+    cluster: &dyn Cluster,
+    worker: &str,
+    show: impl Fn(String),
+) {
+    let poster = Poster { receivers, transport: HttpTransport::default() };
+    let complain = |webhook: &str, error: &anyhow::Error| {
+        tracing::warn!(webhook, "the delivery of a webhook has failed: {error:#}");
+    };
+    Sender::new(cluster, &poster, worker).run(|all| show(render(all)), complain).await;
+}
 
-/// The file with the receivers.
-pub struct File(Reread<Sections>);
+/// The frontend's receivers, with connections on the worker's runtime.
+struct Poster {
+    receivers: Arc<receivers::Receivers>,
+    transport: HttpTransport,
+}
 
-impl File {
-    /// Reads the file, if there is one. An error contains no secret and no URL.
-    pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
-        Reread::open(path, "receivers", file::parse).map(Self)
-    }
-
-    /// Returns the warnings about the file.
-    pub fn warnings(&self) -> Vec<String> {
-        self.0.warnings()
-    }
-
-    /// Delivers events, and passes the metrics to `show`. Never returns.
-    pub async fn serve(&self, cluster: &dyn Cluster, worker: &str, show: impl Fn(String)) {
-        let complain = |webhook: &str, error: &anyhow::Error| {
-            tracing::warn!(webhook, "the delivery of a webhook has failed: {error:#}");
+impl Poster {
+    async fn post_event(&self, receiver: &str, id: &str, event: &str) -> anyhow::Result<()> {
+        let request = Request {
+            method: "POST".to_owned(),
+            path: String::new(),
+            headers: vec![("content-type".to_owned(), "application/cloudevents+json".to_owned())],
+            body: event.as_bytes().to_vec(),
+            idempotency_key: id.to_owned(),
         };
-        Sender::new(cluster, self, worker).run(|all| show(render(all)), complain).await;
-    }
+        let receiver = self.receivers.named(receiver)?;
+        let sending = receiver.send(&self.transport, request, wall_clock_us());
+        let late = || format!("the receiver does not answer; the time limit is {POST_TIMEOUT:?}");
+        let answer = match timeout(POST_TIMEOUT, sending).await.ok().with_context(late)? {
+            SendOutcome::Answered(answer) => answer,
+            SendOutcome::NotSent { reason, .. } | SendOutcome::Unknown { reason } => bail!(reason),
+        };
 
-    fn receiver(&self, name: &str) -> anyhow::Result<Arc<Receiver>> {
-        self.0.fresh().get(name).cloned().context("lake_webhooks_file no longer has the receiver")
+        // The owner reads the error, so the error has nothing of the answer's body.
+        let status = answer.status;
+        ensure!(
+            !(300..400).contains(&status),
+            "the receiver redirects with {status}; put its final url into receivers_file"
+        );
+        ensure!((200..300).contains(&status), "the receiver answers {status}; see its log");
+        ensure!(
+            answer.body.is_some(),
+            "the answer breaks off, or has more than {ANSWER_BODY_BYTES_MAX} bytes; shorten it"
+        );
+        Ok(())
     }
 }
 
-impl Receivers for File {
+impl Receivers for Poster {
     fn names(&self) -> Vec<String> {
-        self.0.fresh().keys().cloned().collect()
+        self.receivers.all().keys().cloned().collect()
     }
 
     fn admit(&self, receiver: &str, user: &str) -> anyhow::Result<()> {
-        ensure!(
-            user == "root" || self.receiver(receiver)?.owners.iter().any(|owner| owner == user),
-            "the owner may not use the receiver; add owner = {user} to [{receiver}] in \
-             lake_webhooks_file"
-        );
-        Ok(())
+        self.receivers.named(receiver)?.admit_owner(user)
     }
 
     fn post<'a>(
@@ -77,7 +94,7 @@ impl Receivers for File {
         id: &'a str,
         event: &'a str,
     ) -> BoxFuture<'a, anyhow::Result<()>> {
-        async move { self.receiver(receiver)?.post(id, event).await }.boxed()
+        self.post_event(receiver, id, event).boxed()
     }
 }
 

@@ -159,7 +159,10 @@ pub const KEYS: &[Key] = &[
     start(Flag, "lake_worker", "true", "whether this frontend runs tasks of lake maintenance"),
     start(Long, "lake_worker_mem_limit", "536870912", "memory for deleting lake files, in bytes"),
     start(Text, "lake_engines_file", "", "file with the engines that compact small files"),
-    start(Text, "lake_webhooks_file", "", "file with the receivers of webhooks"),
+    Key {
+        aliases: &["lake_webhooks_file"],
+        ..start(Text, "receivers_file", "", "file with the services that modules and webhooks call")
+    },
     running(Text, "sys_log_level", LOG_LEVEL, "log filter, such as info,openraft=warn"),
     start(Text, "sys_log_dir", "", "directory of fe.log and fe.audit.log; empty: standard error"),
     start(Flag, "sys_log_to_console", "false", "whether both logs go to standard output instead"),

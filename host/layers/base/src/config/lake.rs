@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use super::{Config, ConfigError, Settings, Value};
+use super::{ConfigError, Settings, Value};
 
 /// The settings of the worker for the maintenance of the lake.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,13 +14,6 @@ pub struct LakeWorkerConfig {
     pub mem_limit: u64,
     /// The file with the engines that merge files. Default: none.
     pub engines_file: Option<PathBuf>,
-}
-
-impl Config {
-    /// Returns the file with the receivers of webhooks. Default: none.
-    pub fn lake_webhooks_file(&self) -> Option<PathBuf> {
-        Value::of(&self.settings, "lake_webhooks_file").path()
-    }
 }
 
 impl LakeWorkerConfig {

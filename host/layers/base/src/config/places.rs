@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::earlier::{for_shell, has_data};
 use super::secrets::Secrets;
-use super::{Config, ConfigError, Key, Setting, forms};
+use super::{Config, ConfigError, Key, Setting, Value, forms};
 
 /// Checks that the value of a key for a folder or file has nothing left that a shell would remove.
 pub(super) fn check_path(key: &Key, setting: &Setting) -> Result<(), ConfigError> {
@@ -42,6 +42,11 @@ impl Config {
         self.settings.get(key).map_or("defaults", |setting| &setting.source_name)
     }
 
+    /// Returns the file with the receivers of requests and webhooks. Default: none.
+    pub fn receivers_file(&self) -> Option<PathBuf> {
+        Value::of(&self.settings, "receivers_file").path()
+    }
+
     /// Returns the folders and files of the frontend itself, each with its name for messages.
     pub fn own_places(&self) -> Vec<(&'static str, PathBuf)> {
         let set = |path: &Path| Some(path.to_owned()).filter(|path| !path.as_os_str().is_empty());
@@ -60,7 +65,7 @@ impl Config {
             ("storage_keys_file", self.storage_keys_file.clone()),
             ("engine_keys_file", self.engine_keys_file.clone()),
             ("lake_engines_file", self.lake_worker.engines_file.clone()),
-            ("lake_webhooks_file", self.lake_webhooks_file()),
+            ("receivers_file", self.receivers_file()),
         ];
         places.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
     }

@@ -12,6 +12,8 @@
 //! contains a visible part of the file, which may be a secret.
 
 pub mod literal;
+pub mod reread;
+pub mod values;
 
 use std::io;
 use std::path::Path;

@@ -20,10 +20,13 @@ pub(crate) const HIDDEN: &str = "***";
 const BLOCK: usize = 12;
 /// Minimum number of letters of a secret. Shorter ones occur in any text.
 const LETTERS_MIN: usize = 4;
+/// Maximum number of letters that are hidden on each side of a secret, as parts of the same word.
+const WORD_LETTERS_MAX: usize = 256;
 /// Parts of the names of parameters and settings whose values log in.
 const LOGINS: [&str; 6] = ["secret", "password", "token", "key", "sig", "credential"];
 /// The usual names of files with secrets.
-const FILE_NAMES: [&str; 6] = ["keys", "password", "credentials", "config", "engines", "webhooks"];
+const FILE_NAMES: [&str; 7] =
+    ["keys", "password", "credentials", "config", "engines", "webhooks", "receivers"];
 
 /// A letter or digit, and the bytes of a text that stand for it.
 type Letter = (u8, Range<usize>);
@@ -80,25 +83,49 @@ impl Secrets {
     /// Returns a message without these secrets, without logins in URLs, and without JWTs.
     pub fn hide(&self, message: &str) -> String {
         let mut found = Vec::from_iter(logins(message).into_iter().map(|place| (place, HIDDEN)));
+        found.extend(self.find(message));
+        String::from_utf8_lossy(&replaced(message.as_bytes(), found)).into_owned()
+    }
+
+    /// Returns data without these secrets. All else stays, because a program reads the data, and
+    /// may need a signed URL in it.
+    pub fn hide_in_data(&self, data: &[u8]) -> Vec<u8> {
+        // Each invalid byte becomes one blank, so a place in the text is the same in the data.
+        let mut text = String::with_capacity(data.len());
+        for chunk in data.utf8_chunks() {
+            text += chunk.valid();
+            text.extend(chunk.invalid().iter().map(|_| ' '));
+        }
+        replaced(data, self.find(&text))
+    }
+
+    /// Returns the places of these secrets, each with the text that replaces it.
+    fn find(&self, text: &str) -> Vec<(Range<usize>, &str)> {
+        let mut found = Vec::new();
         for reading in [plain, unescaped, listed].iter().filter(|_| !self.is_empty()) {
-            let letters = reading(message);
+            let letters = reading(text);
             let all = bytes(&letters);
             for (shown, runs) in &self.known {
-                let places = places(message, (&letters, &all), runs);
+                let places = places(text, (&letters, &all), runs);
                 found.extend(places.into_iter().map(|place| (place, shown.as_str())));
             }
         }
-        found.sort_by_key(|(place, _)| place.start);
-        let (mut text, mut done) = (String::new(), 0);
-        for (place, shown) in found {
-            if place.start >= done {
-                text += &message[done..place.start];
-                text += shown;
-            }
-            done = done.max(place.end);
-        }
-        text + &message[done..]
+        found
     }
+}
+
+fn replaced(data: &[u8], mut found: Vec<(Range<usize>, &str)>) -> Vec<u8> {
+    found.sort_by_key(|(place, _)| place.start);
+    let (mut result, mut done) = (Vec::new(), 0);
+    for (place, shown) in found {
+        if place.start >= done {
+            result.extend_from_slice(&data[done..place.start]);
+            result.extend_from_slice(shown.as_bytes());
+        }
+        done = done.max(place.end);
+    }
+    result.extend_from_slice(&data[done..]);
+    result
 }
 
 /// Returns the value of a key of a frontend, unless it seems to be a secret.
@@ -189,8 +216,10 @@ fn places(text: &str, (letters, all): (&[Letter], &[u8]), runs: &[Vec<u8>]) -> V
     let widened = |run: Range<usize>| {
         let (start, end) = (letters[run.start].1.start, letters[run.end - 1].1.end);
         let is_letter = |byte: &&u8| is_letter(**byte) || **byte == b'_';
-        let before = text.as_bytes()[..start].iter().rev().take_while(is_letter).count();
-        let after = text.as_bytes()[end..].iter().take_while(is_letter).count();
+        let (before, after) =
+            (text.as_bytes()[..start].iter().rev(), text.as_bytes()[end..].iter());
+        let before = before.take(WORD_LETTERS_MAX).take_while(is_letter).count();
+        let after = after.take(WORD_LETTERS_MAX).take_while(is_letter).count();
         (start - before..end + after, before + after == 0)
     };
     let hits = runs.iter().flat_map(|run| memmem::find_iter(all, run).map(|at| at..at + run.len()));

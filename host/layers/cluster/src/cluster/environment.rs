@@ -1,5 +1,5 @@
-//! The environment of a frontend: clock, random numbers, name resolution, names of the machine, and
-//! threads for blocking work.
+//! The environment of a frontend: clock, random numbers, name resolution, names of the machine,
+//! receivers, and threads for blocking work.
 //!
 //! The result of applying an entry never depends on the environment. `server::start` uses that of
 //! the machine; tests and the simulation use others.
@@ -17,6 +17,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::config::DynamicConfig;
 use crate::faults;
 use crate::raft::ExecutionMode;
+use crate::receivers::{HttpTransport, Receivers, Transport};
 use crate::security::Names;
 use crate::storage::Notes;
 use crate::types::{Address, wall_clock_us};
@@ -55,6 +56,10 @@ pub struct Environment {
     pub entropy: Entropy,
     /// The machine's name resolution.
     pub resolver: Resolver,
+    /// The receivers that the operator has listed. There are none until the caller sets them.
+    pub receivers: Arc<Receivers>,
+    /// The network to those receivers.
+    pub transport: Arc<dyn Transport>,
     /// The configuration in force.
     pub config: DynamicConfig,
     /// The notes that the frontend leaves for its next start.
@@ -75,6 +80,8 @@ impl Environment {
             clock: Arc::new(move || wall_clock_us().saturating_add(offset_us())),
             entropy: Arc::new(rand::random),
             resolver: Arc::new(move |host| ask_system(names.clone(), host).boxed()),
+            receivers: Arc::default(),
+            transport: Arc::new(HttpTransport::default()),
             notes: Notes::Folder(config.get().meta_dir.clone()),
             config,
             execution_mode: ExecutionMode::Thread,
@@ -83,11 +90,18 @@ impl Environment {
 
     /// Returns an environment without a clock, name resolution or machine id.
     pub fn unknown(config: DynamicConfig) -> Self {
-        let (machine_id, host_name) = (String::new(), String::new());
-        let resolver = Arc::new(|_| std::future::ready(BTreeSet::new()).boxed());
-        let (clock, entropy) = (Arc::new(|| 0), Arc::new(rand::random));
-        let (notes, execution_mode) = (Notes::default(), ExecutionMode::Thread);
-        Self { machine_id, host_name, clock, entropy, resolver, config, notes, execution_mode }
+        Self {
+            machine_id: String::new(),
+            host_name: String::new(),
+            clock: Arc::new(|| 0),
+            entropy: Arc::new(rand::random),
+            resolver: Arc::new(|_| std::future::ready(BTreeSet::new()).boxed()),
+            receivers: Arc::default(),
+            transport: Arc::new(HttpTransport::default()),
+            notes: Notes::default(),
+            config,
+            execution_mode: ExecutionMode::Thread,
+        }
     }
 
     /// Returns the wall clock in microseconds since 1970, or 0 if it is unknown.

@@ -224,7 +224,7 @@ fn wrong_statements_say_what_to_do() {
     for (rest, advice) in [
         ("w ON CATALOG lake TO r", "already exists"),
         ("'a.b' ON CATALOG lake TO r", "letters, digits"),
-        ("x ON CATALOG lake TO 'http://127.0.0.1/'", "lake_webhooks_file"),
+        ("x ON CATALOG lake TO 'http://127.0.0.1/'", "receivers_file"),
         ("x ON CATALOG default_catalog TO r", "Webhooks need an Iceberg catalog"),
         ("x ON TABLE lake.shop.absent TO r", "absent"),
         ("x ON CATALOG lake TO r EVENTS (insert)", "append, overwrite"),
@@ -239,7 +239,7 @@ fn wrong_statements_say_what_to_do() {
     client.run("CREATE WEBHOOK x ON CATALOG lake TO unknown");
     let wait = client.harness.follow_up().unwrap();
     client.harness.time_us += 3_000_000;
-    assert!(client.run(&wait).warnings[0].message.contains("lake_webhooks_file"));
+    assert!(client.run(&wait).warnings[0].message.contains("receivers_file"));
 }
 
 #[test]

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate::config::reader::{self, Entry};
+use quorate::config::reader::values::{self, Environment, Line, Parsed, Values};
 use quorate::config::secrets::Secrets;
 use quorate_lake::Place;
 use quorate_lake::worker::Task;
@@ -16,7 +16,6 @@ use reqwest::Url;
 
 use super::Sections;
 use crate::client::tls;
-use crate::lake::worker::values::{self, Environment, Parsed, Values};
 
 /// The title of the section for all catalogs without one of their own.
 pub const ALL: &str = "*";
@@ -75,29 +74,11 @@ pub struct Engine {
 /// A URL, or a command with its arguments and variables; and the name of a catalog.
 type Target<'a> = (Option<&'a Url>, &'a Path, &'a [String], &'a [(String, String)], String);
 
-/// The number of a line, its name and its value.
-type Line = (usize, String, String);
-
 /// Returns the engines by the catalogs in the titles of their sections, in lower case.
 pub fn parse(text: &str, environment: Environment) -> anyhow::Result<Parsed<Sections>> {
     let mut values = Values::new(text, environment);
-    let mut sections: Vec<(usize, String, Vec<Line>)> = Vec::new();
-    for (number, entry) in reader::entries(text) {
-        match entry {
-            Entry::Section(title) => sections.push((number, title.to_lowercase(), Vec::new())),
-            Entry::Other => bail!("line {number} is neither [catalog] nor name = value"),
-            Entry::Pair(name, value) => {
-                let name = name.to_lowercase();
-                let value = values.one(number, &name, value)?;
-                let outside =
-                    || format!("line {number} needs a section: [catalog], or [*] for all");
-                let (.., lines) = sections.last_mut().with_context(outside)?;
-                lines.push((number, name, value));
-            }
-        }
-    }
     let mut engines = Sections::new();
-    for (number, title, lines) in sections {
+    for (number, title, lines) in values.sections(text, "[catalog], or [*] for all")? {
         let engine = section(&lines).with_context(|| format!("the section in line {number}"))?;
         let (engine, catalogs) = (Arc::new(engine), values::parts(&title));
         if catalogs.is_empty() || !catalogs.iter().all(|name| is_catalog(name)) {

@@ -27,7 +27,7 @@ const PAGE_ROWS: u32 = 4;
 
 // The texts of the column `Message`.
 pub(super) const UNCLAIMED: &str =
-    "No frontend sends to the receiver yet, so events wait. Add its section to lake_webhooks_file";
+    "No frontend sends to the receiver yet, so events wait. Add its section to receivers_file";
 pub(super) const ORPHANED: &str = "The owner was dropped. Drop the webhook";
 const RESTORED: &str = "The cluster was restored. Events wait for ALTER SYSTEM TAKE OVER WAREHOUSE";
 

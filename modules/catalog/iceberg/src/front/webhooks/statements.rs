@@ -2,7 +2,7 @@
 //! keywords.
 //!
 //! Users send `CREATE WEBHOOK w ON TABLE lake.shop.orders TO receiver`, `DROP WEBHOOK` and `SHOW
-//! WEBHOOKS`. The *receiver* is the name of a section in the frontends' `lake_webhooks_file`.
+//! WEBHOOKS`. The *receiver* is the name of a section in the frontends' `receivers_file`.
 //!
 //! A *worker* on a frontend delivers events in three steps: `CLAIM WEBHOOK` gives it a lease,
 //! `READ WEBHOOK` returns the next events, and `FINISH WEBHOOK` stores how far it got. Changes
@@ -70,7 +70,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     tokens.expect("ON")?;
     let mut filter = place(scope, tokens)?;
     tokens.expect("TO")?;
-    let receiver = plain_name(tokens, "TO takes the name of a section in lake_webhooks_file")?;
+    let receiver = plain_name(tokens, "TO takes the name of a section in receivers_file")?;
     if tokens.accept("EVENTS") {
         tokens.expect("(")?;
         filter.actions =

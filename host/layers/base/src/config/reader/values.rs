@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, bail};
-use quorate::config::reader::{Value, literal};
+
+use super::{Entry, Value, entries, literal};
 
 /// The names whose values can contain any sign.
 const FREE: [&str; 3] = ["password", "argument", "variable"];
@@ -14,22 +15,50 @@ const QUOTES: [char; 3] = ['"', '\'', '`'];
 pub type Environment = fn(&str) -> Option<String>;
 /// The content of a file, and warnings about it.
 pub type Parsed<T> = (T, Vec<String>);
+/// The number of a line, its name in lower case, and its value.
+pub type Line = (usize, String, String);
+/// The number of a section's first line, its title in lower case, and its further lines.
+pub type Section = (usize, String, Vec<Line>);
 
 /// The reader of the values of one file. No message contains a value.
 pub struct Values {
     quotes: BTreeMap<usize, char>,
     environment: Environment,
+    /// The warnings so far.
     pub warnings: Vec<String>,
 }
 
 impl Values {
+    /// Creates the reader for the text of a file.
     pub fn new(text: &str, environment: Environment) -> Self {
         Self { quotes: literal::quotes(text), environment, warnings: Vec::new() }
     }
 
+    /// Returns the sections of that text. Errors show `example` as the form of a title.
+    ///
+    /// # Errors
+    /// The first line that has no known form, no section, or a value that cannot be read.
+    pub fn sections(&mut self, text: &str, example: &str) -> anyhow::Result<Vec<Section>> {
+        let mut sections: Vec<Section> = Vec::new();
+        for (number, entry) in entries(text) {
+            match entry {
+                Entry::Section(title) => sections.push((number, title.to_lowercase(), Vec::new())),
+                Entry::Other => bail!("line {number} is neither name = value nor {example}"),
+                Entry::Pair(name, value) => {
+                    let name = name.to_lowercase();
+                    let value = self.one(number, &name, value)?;
+                    let outside = || format!("line {number} needs a section: {example}");
+                    let (.., lines) = sections.last_mut().with_context(outside)?;
+                    lines.push((number, name, value));
+                }
+            }
+        }
+        Ok(sections)
+    }
+
     /// Returns the value in line `number`, without its remark and with its variables replaced.
     /// `name` is in lower case.
-    pub fn one(&mut self, number: usize, name: &str, value: Value) -> anyhow::Result<String> {
+    fn one(&mut self, number: usize, name: &str, value: Value) -> anyhow::Result<String> {
         if let Some(doubt) = value.doubt {
             bail!("the value in line {number} {}", doubt.advice());
         }
@@ -100,13 +129,11 @@ fn without_word<'a>(text: &'a str, word: &str) -> &'a str {
 
 #[cfg(test)]
 mod tests {
-    use quorate::config::reader::{self, Entry};
-
     use super::*;
 
     /// Returns the value of a line, with a `!` if it gets a warning.
     fn read(line: &str) -> String {
-        let Some((number, Entry::Pair(name, value))) = reader::entries(line).pop() else {
+        let Some((number, Entry::Pair(name, value))) = entries(line).pop() else {
             panic!("{line} is no pair");
         };
         let mut values = Values::new(line, |name| (name == "SET").then(|| "set\n".to_owned()));
