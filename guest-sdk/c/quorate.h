@@ -380,6 +380,17 @@ void qr_declare_space(uint32_t effect);
 __attribute__((import_module("quorate:watch/watch@0.6.0"), import_name("valid-until")))
 void qr_valid_until(uint64_t time_us);
 
+/* ---- outbox ---------------------------------------------------------------------------------- */
+
+#define QR_OUTBOX_STORED 0
+#define QR_OUTBOX_KEY_IN_USE 1
+#define QR_OUTBOX_FULL 2
+
+/* Stores a packed request to another service: see `wit/deps/outbox`. Only `apply` and `run-job` may
+ * call it. A module that does needs level 10. */
+__attribute__((import_module("quorate:outbox/outbox@0.7.0"), import_name("send")))
+uint32_t qr_send(const uint8_t *request, uint32_t length);
+
 /* ---- functions that a module defines --------------------------------------------------------- */
 
 /* The reason for a refusal: MySQL error number, SQLSTATE of five characters, message to clients. */

@@ -79,6 +79,7 @@ pub fn generate() -> Result<()> {
             include quorate:clock/imports@0.4.0;
             include quorate:space/imports@0.6.0;
             include quorate:watch/imports@0.6.0;
+            include quorate:outbox/imports@0.7.0;
         }";
 
     let mut resolve = Resolve::default();

@@ -1075,6 +1075,76 @@ pub mod quorate {
             impl ::core::error::Error for Failure {}
         }
     }
+    pub mod outbox {
+        /// Stores requests, which the leader sends after their command is committed.
+        ///
+        /// The answer arrives as a call of `run-job`, which takes effect once. So does a webhook. The module
+        /// declares its outboxes and hooks in the interface that ends its description. The file
+        /// `guest-sdk/wire/src/outbound.rs` has the formats, the keys of those jobs, and the limits.
+        #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
+        pub mod outbox {
+            #[used]
+            #[doc(hidden)]
+            static __FORCE_SECTION_REF: fn() = super::super::super::__link_custom_section_describing_imports;
+            /// Tells whether a request was stored.
+            #[repr(u8)]
+            #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+            pub enum Admission {
+                Stored,
+                /// The outbox has a request with this key, or an answer whose job has not succeeded yet.
+                KeyInUse,
+                /// Too many requests of the module wait for this receiver.
+                Full,
+            }
+            impl ::core::fmt::Debug for Admission {
+                fn fmt(
+                    &self,
+                    f: &mut ::core::fmt::Formatter<'_>,
+                ) -> ::core::fmt::Result {
+                    match self {
+                        Admission::Stored => f.debug_tuple("Admission::Stored").finish(),
+                        Admission::KeyInUse => {
+                            f.debug_tuple("Admission::KeyInUse").finish()
+                        }
+                        Admission::Full => f.debug_tuple("Admission::Full").finish(),
+                    }
+                }
+            }
+            impl Admission {
+                #[doc(hidden)]
+                pub unsafe fn _lift(val: u8) -> Admission {
+                    if !cfg!(debug_assertions) {
+                        return unsafe { ::core::mem::transmute(val) };
+                    }
+                    match val {
+                        0 => Admission::Stored,
+                        1 => Admission::KeyInUse,
+                        2 => Admission::Full,
+                        _ => panic!("invalid enum discriminant"),
+                    }
+                }
+            }
+            #[allow(unused_unsafe, clippy::all)]
+            /// Stores a packed request with its outbox, key and payload. It is dropped with the writes if
+            /// the call fails. Traps outside of `apply` and `run-job`, if the module does not declare the
+            /// outbox, and if a part exceeds its limit.
+            #[allow(async_fn_in_trait)]
+            pub fn send(request: &[u8]) -> Admission {
+                unsafe {
+                    let vec0 = request;
+                    let ptr0 = vec0.as_ptr().cast::<u8>();
+                    let len0 = vec0.len();
+                    wit_bindgen::rt::extern_wasm! {
+                        #[link(wasm_import_module = "quorate:outbox/outbox@0.7.0")]
+                        unsafe extern "C" { #[link_name = "send"] fn wit_import1(arg0 : *
+                        mut u8, arg1 : usize,) -> i32; }
+                    }
+                    let ret = wit_import1(ptr0.cast_mut(), len0);
+                    Admission::_lift(ret as u8)
+                }
+            }
+        }
+    }
     pub mod parts {
         /// Reads and writes documents without copying all of their bytes into the module. All functions trap
         /// outside of `evaluate`.

@@ -1,9 +1,10 @@
 //! The interface that a module offers to applications, and the formats that belong to it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::describe::Description;
 use crate::layout::{Fingerprint, Layout, queue_prefix};
+use crate::outbound::{HookDeclaration, OutboxDeclaration};
 use crate::pack::{DecodeError, Reader, Writer};
 use crate::{Codec, Failure, codec, errors, versioned};
 
@@ -14,6 +15,8 @@ const WITH_API: u8 = 3;
 const WITH_POLICIES: u8 = 4;
 /// The same for the paths that a module answers itself, which precede those fields.
 const WITH_OWN_PATHS: u8 = 5;
+/// The same for outboxes and hooks, which precede those paths.
+const WITH_RECEIVERS: u8 = 6;
 /// The maximum number of lists, maps and options around a type.
 const NESTING_MAX: usize = 32;
 
@@ -57,11 +60,20 @@ pub struct Api {
     /// The paths that the module answers besides its calls, if it declares them (level 10).
     #[doc(hidden)]
     pub own_paths: Option<Vec<String>>,
+    /// The outboxes through which the module calls other services. They need level 10.
+    pub outboxes: Vec<OutboxDeclaration>,
+    /// The functions that get webhooks. They need level 10.
+    pub hooks: Vec<HookDeclaration>,
 }
 
 /// An interface has the lowest version that can hold it: release 0.4.0 reads 1, and 0.5.0 reads 2.
 impl Codec for Api {
     fn encode(&self, out: &mut Writer) {
+        if !self.receivers().is_empty() {
+            out.byte(WITH_RECEIVERS);
+            self.outboxes.encode(out);
+            self.hooks.encode(out);
+        }
         if let Some(paths) = &self.own_paths {
             out.byte(WITH_OWN_PATHS);
             paths.encode(out);
@@ -88,7 +100,11 @@ impl Codec for Api {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (own_paths, version) = match input.byte()? {
+        let (outboxes, hooks, version) = match input.byte()? {
+            WITH_RECEIVERS => (Codec::decode(input)?, Codec::decode(input)?, input.byte()?),
+            version => (Vec::new(), Vec::new(), version),
+        };
+        let (own_paths, version) = match version {
             WITH_OWN_PATHS => (Some(Codec::decode(input)?), input.byte()?),
             version => (None, version),
         };
@@ -110,6 +126,8 @@ impl Codec for Api {
             visible_tables,
             leap_ignoring_queues,
             own_paths,
+            outboxes,
+            hooks,
         })
     }
 }
@@ -258,6 +276,17 @@ impl Api {
         Self { own_paths: Some(paths.iter().map(|path| (*path).to_owned()).collect()), ..self }
     }
 
+    /// Returns the names of the receivers of all outboxes and hooks.
+    pub fn receivers(&self) -> BTreeSet<&str> {
+        let of_outboxes = self.outboxes.iter().map(|outbox| outbox.receiver.as_str());
+        of_outboxes.chain(self.hooks.iter().map(|hook| hook.receiver.as_str())).collect()
+    }
+
+    /// Returns the hook that gets the webhooks of a receiver.
+    pub fn hook(&self, receiver: &str) -> Option<&HookDeclaration> {
+        self.hooks.iter().find(|hook| hook.receiver == receiver)
+    }
+
     /// Returns the result of the export `describe` for a module with this interface.
     #[doc(hidden)]
     pub fn pack_with(&self, description: &Description) -> Vec<u8> {
@@ -397,6 +426,14 @@ mod tests {
     fn the_own_paths_of_an_interface_precede_its_earlier_form() {
         let api = Api::default().with_own_paths(&["/a"]);
         assert_eq!(api.pack(), [5, 1, 2, b'/', b'a', 1, 0, 0, 0, 0, 0, 0]);
+        assert_eq!(Api::unpack(&api.pack()), Ok(api));
+    }
+
+    #[test]
+    fn the_outboxes_and_hooks_of_an_interface_precede_its_earlier_form() {
+        let hooks = vec![HookDeclaration { receiver: "r".into(), headers: Vec::new() }];
+        let api = Api { hooks, ..Api::default() };
+        assert_eq!(api.pack(), [6, 0, 1, 1, b'r', 0, 1, 0, 0, 0, 0, 0, 0]);
         assert_eq!(Api::unpack(&api.pack()), Ok(api));
     }
 

@@ -317,6 +317,18 @@ impl<K: Codec + Ord, V: Codec> Codec for BTreeMap<K, V> {
     }
 }
 
+impl Codec for () {
+    fn encode(&self, _: &mut Writer) {}
+
+    fn decode(_: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(())
+    }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        nodes.add(Node::sequence([]))
+    }
+}
+
 /// Implements [`Codec`] for a tuple: its fields, one after the other.
 macro_rules! tuple {
     ($($type:ident $field:tt),*) => {

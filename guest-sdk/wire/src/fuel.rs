@@ -11,6 +11,8 @@ pub const ROW: u64 = 600;
 pub const WRITE: u64 = 4_000;
 /// Each change of a job.
 pub const JOB: u64 = 22_000;
+/// Each request in an outbox, for which the host reads three rows and writes four.
+pub const REQUEST: u64 = 3 * SEEK + 4 * WRITE;
 /// Each byte that is read or written.
 pub const BYTE: u64 = 1;
 /// The maximum for a command or job of a module beside the default one, unless an operator raises

@@ -35,6 +35,7 @@ pub mod layout;
 mod listing;
 #[doc(hidden)]
 pub mod migration;
+pub mod outbound;
 mod pack;
 mod page;
 mod place;
