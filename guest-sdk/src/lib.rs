@@ -101,6 +101,8 @@ mod http;
 mod index;
 mod key;
 mod machine;
+#[cfg(feature = "service")]
+pub mod outbox;
 pub mod parts;
 pub mod requests;
 mod result_set;

@@ -7,6 +7,9 @@
 use std::collections::VecDeque;
 use std::ops::{Bound, RangeBounds};
 
+#[cfg(not(target_family = "wasm"))]
+use quorate_wire::outbound;
+
 use crate::access::RowAccess;
 use crate::key::Key;
 
@@ -183,6 +186,12 @@ pub trait WriteStore: ReadStore {
 
     /// Removes a job, whether it exists or not.
     fn delete_job(&mut self, key: &[u8]);
+
+    /// Stands for the host when an `Outbox` sends a request.
+    #[cfg(not(target_family = "wasm"))]
+    fn native_send(&mut self, _entry: &outbound::OutboxEntry) -> outbound::Admission {
+        panic!("only a `testing::MemoryStore` has outboxes");
+    }
 
     /// Stands for the host in [`retain`](crate::rules::retain).
     #[cfg(not(target_family = "wasm"))]

@@ -22,6 +22,7 @@ mod golden;
 mod harness;
 mod indexes;
 mod memory;
+mod outbox;
 mod replay;
 mod requests;
 mod round;

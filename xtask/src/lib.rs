@@ -56,7 +56,7 @@ pub struct Module {
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
 /// The Rust modules and rules of this repository, including the other versions that tests activate.
-pub const MODULES: [Module; 22] = [
+pub const MODULES: [Module; 23] = [
     CATALOG,
     Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "kv", variant: None, features: &[] },
@@ -74,6 +74,7 @@ pub const MODULES: [Module; 22] = [
     Module { name: "board", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "depot", variant: None, features: &[] },
     Module { name: "depot", variant: Some("1.0.0"), features: &["first"] },
+    Module { name: "shop", variant: None, features: &[] },
     Module { name: "faulty", variant: None, features: &[] },
     Module { name: "faulty", variant: Some("2.0.0"), features: &["schema2"] },
     Module { name: "faulty", variant: Some("2.0.1"), features: &["stepped"] },

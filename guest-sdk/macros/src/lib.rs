@@ -8,6 +8,7 @@ mod definitions;
 mod fields;
 mod fingerprints;
 mod key;
+mod outbox;
 mod service;
 mod source_files;
 mod store;
@@ -54,6 +55,11 @@ use syn::{Error, parse_macro_input};
 ///   With `serves = [1]`, the host converts a table of any size while the old version serves.
 /// - `#[job(QUEUE)]` on `fn(&Context, &mut dyn WriteStore, key, payload) -> Result<(), Failure>`
 ///   runs the jobs of a `JobQueue`.
+/// - `#[answer(OUTBOX)]` on `fn(&mut dyn WriteStore, key, payload, Answer)` gets the answers to the
+///   requests of an `Outbox`.
+/// - `#[hook("receiver", headers = ["name"])]` on `fn(&mut dyn WriteStore, Webhook)` gets the
+///   webhooks of a receiver. Both may take `&Context` first, whose caller is the host, and may
+///   return `Result<(), Failure>`. No client can call them.
 /// - A `LiveTopic` needs no attribute. Users can follow it.
 /// - A function with `#[migrate]`, `#[run_job]` or `#[check]` is that method of `Machine`.
 ///

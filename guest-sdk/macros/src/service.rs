@@ -130,7 +130,8 @@ impl Settings {
 
 impl Found {
     fn function(&mut self, function: &mut ItemFn) -> Result<()> {
-        let roles = ["command", "query", "convert", "job"].into_iter().chain(HOOKS);
+        let roles =
+            ["command", "query", "convert", "job", "answer", "hook"].into_iter().chain(HOOKS);
         let roles = roles.filter_map(|role| Some((role, take(&mut function.attrs, role)?)));
         let (role, attribute) = match &roles.collect::<Vec<_>>()[..] {
             [] => return Ok(()),
@@ -140,11 +141,12 @@ impl Found {
             }
         };
         check_unconditional(&function.attrs)?;
-        if role == "convert" {
-            return self.store.add_conversion(function, &attribute);
-        }
-        if role == "job" {
-            return self.store.add_job(function, &attribute);
+        match role {
+            "convert" => return self.store.add_conversion(function, &attribute),
+            "job" => return self.store.add_job(function, &attribute),
+            "answer" => return self.store.add_answer(function, &attribute),
+            "hook" => return self.store.add_hook(function, &attribute),
+            _ => {}
         }
         let frees_space = frees_space(role, &attribute)?;
         let ident = &function.sig.ident;
@@ -196,16 +198,21 @@ impl Found {
         Ok(())
     }
 
-    /// Refuses a queue whose jobs nothing would run. All functions must be known.
+    /// Refuses a queue or an outbox that has no function. All functions must be known.
     fn check_queue(&mut self, constant: &ItemConst) {
         let ItemConst { ident, ty, attrs, .. } = constant;
-        if type_name(ty).is_none_or(|name| name != "JobQueue") || self.store.runs(ident) {
-            return;
-        }
+        let (own_type, work, attribute) = match type_name(ty) {
+            _ if self.store.runs(ident) => return,
+            Some(name) if name == "JobQueue" => (quote!(JobQueue), "runs these jobs", "job"),
+            Some(name) if name == "Outbox" => {
+                (quote!(outbox::Outbox), "gets the answers", "answer")
+            }
+            _ => return,
+        };
 
         // A service of release 0.5.0 may have a type of its own with this name, which only the
         // compiler can tell from ours. It prefers the inherent constant to that of the trait.
-        let message = format!("mark the function that runs these jobs with `#[job({ident})]`");
+        let message = format!("mark the function that {work} with `#[{attribute}({ident})]`");
         let conditions = conditions(attrs);
         self.checks.extend(quote_spanned! {ident.span()=>
             #(#conditions)*
@@ -216,7 +223,7 @@ impl Found {
                     const IS_QUEUE: bool = false;
                 }
                 impl<T> __OtherType for __Probe<T> {}
-                impl<K, V> __Probe<::quorate_guest::JobQueue<K, V>> {
+                impl<K, V> __Probe<::quorate_guest::#own_type<K, V>> {
                     const IS_QUEUE: bool = true;
                 }
                 ::core::assert!(!<__Probe<#ty>>::IS_QUEUE, #message);

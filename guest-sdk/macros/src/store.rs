@@ -8,6 +8,7 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Error, Expr, Ident, ItemConst, ItemFn, Result, Token};
 
 use crate::fields::first_name;
+use crate::outbox::{answer_handler, hook_handler};
 use crate::tables::{plain_name, type_name, type_parameter};
 
 /// The expressions of the lists in `service::Declarations`.
@@ -16,8 +17,10 @@ pub struct Store {
     tables: Vec<TokenStream>,
     indexes: Vec<TokenStream>,
     conversions: Vec<TokenStream>,
-    /// The constant of each queue that has a function, and the expression of its handler.
+    /// The constant of each queue or outbox that has a function, and its handler.
     queues: Vec<(Ident, TokenStream)>,
+    /// The handlers of webhooks.
+    webhooks: Vec<TokenStream>,
 }
 
 /// The options and the functions of a service that belong to its store.
@@ -127,15 +130,31 @@ impl Store {
         Ok(())
     }
 
-    /// Returns whether a queue has a function.
+    /// Adds a function with the attribute `answer`.
+    pub fn add_answer(&mut self, function: &ItemFn, attribute: &Attribute) -> Result<()> {
+        let (outbox, handler) = answer_handler(function, attribute)?;
+        if self.runs(&outbox) {
+            return Err(Error::new_spanned(outbox, "another function gets these answers"));
+        }
+        self.queues.push((outbox, handler));
+        Ok(())
+    }
+
+    /// Adds a function with the attribute `hook`.
+    pub fn add_hook(&mut self, function: &ItemFn, attribute: &Attribute) -> Result<()> {
+        self.webhooks.push(hook_handler(function, attribute)?);
+        Ok(())
+    }
+
+    /// Returns whether a queue or an outbox has a function.
     pub fn runs(&self, queue: &Ident) -> bool {
         self.queues.iter().any(|(known, _)| known == queue)
     }
 
     /// Returns the expression of the type `service::Declarations`.
     pub fn declarations(&self, options: &StoreOptions) -> TokenStream {
-        let Self { tables, indexes, conversions, queues } = self;
-        let queues = queues.iter().map(|(_, handler)| handler);
+        let Self { tables, indexes, conversions, queues, webhooks } = self;
+        let queues = queues.iter().map(|(_, handler)| handler).chain(webhooks);
         let StoreOptions { schema, migrates_from, has_serves, migrate, run_job } = options;
         let (migrate, run_job) = (optional(migrate.as_ref()), optional(run_job.as_ref()));
         let converts_in_steps = *has_serves && !conversions.is_empty();

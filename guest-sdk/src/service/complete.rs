@@ -242,6 +242,11 @@ impl<S: DerefMut<Target: WriteStore>> WriteStore for CompleteStore<'_, S> {
     }
 
     #[cfg(not(target_family = "wasm"))]
+    fn native_send(&mut self, entry: &crate::outbound::OutboxEntry) -> crate::outbound::Admission {
+        self.store.native_send(entry)
+    }
+
+    #[cfg(not(target_family = "wasm"))]
     fn native_retain(&mut self, rule: &str) -> Result<(), String> {
         self.store.native_retain(rule)
     }

@@ -176,8 +176,9 @@ impl Declarations {
             api.visible_tables.insert((*table).to_owned(), Fingerprint(source ^ used));
         }
 
-        let queues = (self.queues)().into_iter().filter(|queue| queue.ignores_leaps);
-        api.leap_ignoring_queues = queues.map(|queue| queue.name.to_owned()).collect();
+        for queue in (self.queues)() {
+            queue.declare(&mut api);
+        }
         api
     }
 
@@ -197,7 +198,7 @@ impl Declarations {
             }
         }
         let conversions = (self.conversions)().iter().map(|it| it.layout(&mut nodes)).collect();
-        let queues = (self.queues)().iter().map(|it| it.layout(&mut nodes)).collect();
+        let queues = (self.queues)().iter().filter_map(|it| it.layout(&mut nodes)).collect();
         let sources = (self.sources)();
         sources.identify(&mut nodes.all);
 

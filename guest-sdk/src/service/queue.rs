@@ -3,12 +3,14 @@
 use std::marker::PhantomData;
 
 use quorate_wire::layout::{Nodes, QueueLayout, queue_prefix};
-use quorate_wire::{Codec, Failure};
+use quorate_wire::outbound::{Answer, AnswerPayload, HookDeclaration, OutboxDeclaration, Webhook};
+use quorate_wire::{Api, Codec, Failure};
 
 use super::bytes::{KeyBytes, ValueBytes};
 use crate::access::EntryTypes;
 use crate::key::Key;
 use crate::machine::{Context, undecodable};
+use crate::outbox::Outbox;
 use crate::store::{Job, WriteStore};
 
 /// [Jobs](Job) with keys of the type `K` and payloads of the type `P`. The function with the
@@ -94,10 +96,17 @@ type Run = Box<dyn Fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Ran>;
 
 /// A queue of any types, with its function.
 pub struct JobHandler {
-    pub(super) name: &'static str,
-    pub(super) ignores_leaps: bool,
+    name: String,
+    source: JobSource,
     types: EntryTypes,
     run: Run,
+}
+
+/// The origin of a queue's jobs.
+enum JobSource {
+    Module { ignores_leaps: bool },
+    Outbox(OutboxDeclaration),
+    Hook(HookDeclaration),
 }
 
 impl JobHandler {
@@ -113,7 +122,7 @@ impl JobHandler {
         types: EntryTypes,
         function: impl Fn(&Context, &mut dyn WriteStore, KeyBytes, ValueBytes) -> Ran + 'static,
     ) -> Self {
-        Self { types, ..Self::of(queue, function) }
+        Self::of(queue, function).with_types(types)
     }
 
     fn of<K: Key + 'static, P: Codec + 'static>(
@@ -125,12 +134,64 @@ impl JobHandler {
             function(context, store, key, P::unpack(payload).map_err(undecodable)?)
         });
         let JobQueue { name, ignores_leaps, .. } = queue;
-        Self { name, ignores_leaps, types: EntryTypes::of::<K, P>(), run }
+        let source = JobSource::Module { ignores_leaps };
+        Self { name: name.to_owned(), source, types: EntryTypes::of::<K, P>(), run }
     }
 
-    pub(super) fn layout(&self, nodes: &mut Nodes) -> QueueLayout {
+    /// Returns the handler of the answers in an outbox.
+    pub fn of_answers<K: Key + 'static, P: Codec + 'static>(
+        outbox: Outbox<K, P>,
+        function: impl Fn(&Context, &mut dyn WriteStore, K, P, Answer) -> Ran + 'static,
+    ) -> Self {
+        let run: Run = Box::new(move |context, store, mut key, packed| {
+            let key = K::decode_key(&mut key).map_err(undecodable)?;
+            let AnswerPayload { payload, answer, .. } =
+                AnswerPayload::unpack(packed).map_err(undecodable)?;
+            function(context, store, key, P::unpack(&payload).map_err(undecodable)?, answer)
+        });
+        let outbox = outbox.declaration();
+        let (name, types) = (outbox.queue(), EntryTypes::of::<K, P>());
+        Self { name, source: JobSource::Outbox(outbox), types, run }
+    }
+
+    /// Returns the handler of a receiver's webhooks, which gets these headers.
+    pub fn of_webhooks(
+        receiver: &str,
+        headers: &[&str],
+        function: impl Fn(&Context, &mut dyn WriteStore, Webhook) -> Ran + 'static,
+    ) -> Self {
+        let run: Run = Box::new(move |context, store, _, packed| {
+            function(context, store, Webhook::unpack(packed).map_err(undecodable)?)
+        });
+        let headers = headers.iter().map(|name| name.to_ascii_lowercase()).collect();
+        let hook = HookDeclaration { receiver: receiver.to_owned(), headers };
+        let (name, types) = (hook.queue(), EntryTypes::of::<u64, ()>());
+        Self { name, source: JobSource::Hook(hook), types, run }
+    }
+
+    /// Replaces the types of keys and payloads that Rust sees only as bytes.
+    #[must_use]
+    pub fn with_types(self, types: EntryTypes) -> Self {
+        Self { types, ..self }
+    }
+
+    /// Returns the layout of the waiting jobs or requests. A webhook never waits, so it has none.
+    pub(super) fn layout(&self, nodes: &mut Nodes) -> Option<QueueLayout> {
+        if let JobSource::Hook(_) = self.source {
+            return None;
+        }
         let (key, payload) = self.types.nodes(&[], nodes);
-        QueueLayout { name: self.name.to_owned(), key, payload }
+        Some(QueueLayout { name: self.name.clone(), key, payload })
+    }
+
+    /// Adds what the host must know besides the layout.
+    pub(super) fn declare(self, api: &mut Api) {
+        match self.source {
+            JobSource::Module { ignores_leaps: false } => {}
+            JobSource::Module { ignores_leaps: true } => api.leap_ignoring_queues.push(self.name),
+            JobSource::Outbox(outbox) => api.outboxes.push(outbox),
+            JobSource::Hook(hook) => api.hooks.push(hook),
+        }
     }
 
     /// Runs a job, or returns `None` if the job is not in this queue.
@@ -141,7 +202,7 @@ impl JobHandler {
         key: &[u8],
         payload: &[u8],
     ) -> Option<Ran> {
-        let own_key = key.strip_prefix(&queue_prefix(self.name)[..])?;
+        let own_key = key.strip_prefix(&queue_prefix(&self.name)[..])?;
         Some((self.run)(context, store, own_key, payload))
     }
 }

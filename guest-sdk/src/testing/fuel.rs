@@ -11,6 +11,7 @@ use quorate_wire::{Failure, errors};
 use super::{Harness, MemoryStore};
 use crate::Machine;
 use crate::clock::Reset;
+use crate::outbound::{Admission, OutboxEntry};
 use crate::rules::Verdict;
 use crate::store::{Deletion, Job, Page, ReadStore, WriteStore};
 
@@ -140,6 +141,11 @@ impl WriteStore for Metered<'_> {
     fn delete_job(&mut self, key: &[u8]) {
         self.charge(JOB, key.len());
         self.store.delete_job(key);
+    }
+
+    fn native_send(&mut self, entry: &OutboxEntry) -> Admission {
+        self.charge(quorate_wire::fuel::REQUEST, quorate_wire::Codec::pack(entry).len());
+        self.store.native_send(entry)
     }
 
     fn native_retain(&mut self, rule: &str) -> Result<(), String> {

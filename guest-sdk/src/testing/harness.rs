@@ -238,12 +238,12 @@ impl<M: Machine> Harness<M> {
     }
 
     /// Logs and applies a command or job.
-    fn work(&mut self, work: Work) -> Result<Reply, Failure> {
+    pub(super) fn work(&mut self, work: Work) -> Result<Reply, Failure> {
         self.refresh_watched();
         self.lsn += 1;
         let context = match work {
             Work::Command(_) => self.context(),
-            Work::Job(_) => Context { caller: Caller::HOST, ..self.context() },
+            Work::Job(_) | Work::Given(_) => Context { caller: Caller::HOST, ..self.context() },
         };
         // Keeps what the test has written directly to the store.
         self.store.savepoint();

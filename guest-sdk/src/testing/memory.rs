@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_wire::codec;
+use quorate_wire::layout::QUEUED_JOBS;
+use quorate_wire::outbound::{Admission, OUTBOX_QUEUES, OutboxEntry};
+use quorate_wire::{Codec, codec};
 
 use super::rules::MemoryRules;
 use crate::clock::Reset;
@@ -70,7 +72,18 @@ impl MemoryStore {
 
     /// Returns the waiting jobs, ordered by key.
     pub fn jobs(&self) -> impl Iterator<Item = &Job> {
-        self.jobs.values()
+        self.jobs.values().filter(|job| !is_request(job))
+    }
+
+    /// Returns the requests that wait for an answer, by outbox and key.
+    pub(super) fn requests(&self) -> Vec<OutboxEntry> {
+        let entry = |job: &Job| OutboxEntry::unpack(&job.payload).expect("the store has packed it");
+        self.jobs.values().filter(|job| is_request(job)).map(entry).collect()
+    }
+
+    /// Stores a job outside of any call, as the host does with an answer whose handler has failed.
+    pub(super) fn keep_job(&mut self, job: Job) {
+        self.jobs.insert(job.key.clone(), job);
     }
 
     /// Begins a [pause of deletion](crate::clock::paused_at), or ends it with `None`.
@@ -162,6 +175,12 @@ impl MemoryStore {
     }
 }
 
+/// A request is kept as a job that is never due, under the key that its answer will have.
+fn is_request(job: &Job) -> bool {
+    let queue = job.key.strip_prefix(QUEUED_JOBS).unwrap_or_default();
+    job.due_us == u64::MAX && queue.starts_with(OUTBOX_QUEUES.as_bytes())
+}
+
 fn check_key(key: &[u8]) {
     assert!(
         key.len() <= KEY_BYTES_MAX,
@@ -226,6 +245,16 @@ impl ReadStore for MemoryStore {
 }
 
 impl WriteStore for MemoryStore {
+    fn native_send(&mut self, entry: &OutboxEntry) -> Admission {
+        let key = entry.outbox.request_id(&entry.key);
+        if self.jobs.contains_key(&key) {
+            return Admission::KeyInUse;
+        }
+        let job = Job { key: key.clone(), due_us: u64::MAX, payload: entry.pack() };
+        self.set_job(&key, Some(job));
+        Admission::Stored
+    }
+
     fn native_retain(&mut self, rule: &str) -> Result<(), String> {
         self.rules.retain(rule)
     }

@@ -16,6 +16,7 @@ use super::fuel::Metered;
 use super::harness::{packed, root};
 use super::memory::{Effects, MemoryStore};
 use crate::machine::{Caller, Context, Machine, undecodable};
+use crate::store::Job;
 
 /// The number of entries between two restarts, for each replay with restarts.
 const RUNS: [usize; 4] = [1, 2, 3, 7];
@@ -45,6 +46,8 @@ pub(super) enum Work {
     Command(Vec<u8>),
     /// Runs the job with this key.
     Job(Vec<u8>),
+    /// Runs the job of an answer, in place of its request, or that of a webhook.
+    Given(Job),
 }
 
 /// Runs a command or job as the host does. Also returns the fuel of its calls of the host.
@@ -63,6 +66,10 @@ pub(super) fn run<M: Machine>(
         Work::Job(key) => (store.store.take_job(key))
             .map_or(Ok(()), |job| M::run_job(context, store, &job.key, &job.payload))
             .map(|()| Reply::done()),
+        Work::Given(job) => {
+            store.store.take_job(&job.key);
+            M::run_job(context, store, &job.key, &job.payload).map(|()| Reply::done())
+        }
     };
     (outcome, used.get())
 }
