@@ -106,6 +106,9 @@ enum Verb {
         /// Last LSN to restore (default: the last one in the backup)
         #[arg(long)]
         lsn: Option<u64>,
+        /// Run no jobs until ALTER SYSTEM RESUME JOBS, for a staging copy or an inquiry
+        #[arg(long)]
+        hold_jobs: bool,
         #[command(flatten)]
         keys: Keys,
     },
@@ -125,8 +128,9 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
             let transfers = keys.transfers();
             blocking(move || inspect(&path, &transfers)).await
         }
-        Verb::Restore { file, meta_dir, host, edit_log_port, lsn, keys } => {
-            let mut options = RestoreOptions { file, meta_dir, host, edit_log_port, lsn };
+        Verb::Restore { file, meta_dir, host, edit_log_port, lsn, hold_jobs, keys } => {
+            let mut options =
+                RestoreOptions { file, meta_dir, host, edit_log_port, lsn, hold_jobs };
             let transfers = keys.transfers();
             blocking(move || {
                 let _copy = fetch(&mut options, &transfers)?;

@@ -16,6 +16,7 @@ use quorate::wasm::{
     self, CallAccounts, ClientSession, EntryContext, Evaluation, Fault, JobChange, Native,
     NativeStore, Page,
 };
+use quorate_guest::outbound::{Admission, OutboxEntry};
 use quorate_guest::rules::Verdict;
 use quorate_guest::store::PAGE_ROWS_MAX;
 use quorate_guest::testing::{Accounts, EvaluationStore, Given, History, NativeAccounts};
@@ -182,6 +183,10 @@ impl WriteStore for Store<'_, '_> {
 
     fn delete_job(&mut self, key: &[u8]) {
         self.inner.change_job(JobChange::Delete(Bytes::copy_from_slice(key)));
+    }
+
+    fn native_send(&mut self, entry: &OutboxEntry) -> Admission {
+        self.inner.send(entry.clone())
     }
 
     fn native_retain(&mut self, rule: &str) -> Result<(), String> {

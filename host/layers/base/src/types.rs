@@ -26,6 +26,7 @@ mod level;
 mod log_position;
 mod membership_change;
 mod module_command;
+mod outbox;
 mod outcome;
 mod pages;
 mod problem;
@@ -70,6 +71,9 @@ pub use membership_change::{FRONTENDS_PER_CHANGE_MAX, MembershipChange, MoveSour
 pub use module_command::{
     AckPolicy, ActivationRequest, ActivationTime, BreakToken, BreakingApproval, ModuleCommand,
     PlaceCommand,
+};
+pub use outbox::{
+    AttemptResult, CLAIM_REQUESTS_MAX, ClaimId, OutboxCommand, outbound_idempotency_key,
 };
 pub use outcome::{Outcome, Rejection};
 pub use pages::Pages;

@@ -45,6 +45,7 @@ mod mark;
 mod module_fuel;
 mod module_quota;
 mod modules;
+mod outbox;
 mod place;
 mod position;
 pub mod privileges;
@@ -105,6 +106,8 @@ pub use module_fuel::MODULE_FUEL;
 pub use module_quota::MODULE_QUOTA;
 use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
+pub use outbox::deliveries::DELIVERY_AGE_US;
+pub use outbox::{DueRequests, OutboxCursor, ReceiverBacklog};
 pub use place::{
     Active, BESIDE_ENTRY_FUEL_MAX, BESIDE_FUEL_MAX, BESIDE_MAX, ModuleStanding, Place, limits_at,
 };

@@ -13,6 +13,7 @@ use super::job::JobId;
 use super::level::{Feature, Level, Levels};
 use super::membership_change::MembershipChange;
 use super::module_command::{ModuleCommand, PlaceCommand};
+use super::outbox::OutboxCommand;
 use super::timekeeping::ClockCommand;
 
 /// An instruction to change the replicated state, as a log entry holds it. A client's statement or
@@ -270,6 +271,8 @@ pub enum HostCommand {
         /// The command.
         command: PlaceCommand,
     },
+    /// A command about requests of modules to other services, or a webhook from one.
+    Outbox(OutboxCommand),
 }
 codec!(enum HostCommand {
     0 = Found { cluster, generation, frontend },
@@ -288,12 +291,17 @@ codec!(enum HostCommand {
     13 = Account(command),
     14 = MarkShipped { digest, release },
     15 = Beside { name, command },
+    16 = Outbox(command),
 });
 
 impl HostCommand {
-    /// Returns whether the command runs a job, of the default module or of one beside it.
+    /// Returns whether the command may run a job of any module. Answers and webhooks are jobs too.
     pub fn runs_job(&self) -> bool {
-        matches!(self, Self::RunJob(_) | Self::Beside { command: PlaceCommand::RunJob(_), .. })
+        match self {
+            Self::RunJob(_) | Self::Beside { command: PlaceCommand::RunJob(_), .. } => true,
+            Self::Outbox(command) => command.called_module().is_some(),
+            _ => false,
+        }
     }
 
     /// Checks that the command exists at the level in force. A frontend of an older release stops
@@ -304,6 +312,7 @@ impl HostCommand {
     pub fn check_level(&self, in_force: Level) -> Result<(), Failure> {
         in_force.require(match self {
             Self::MarkShipped { .. } => Feature::ShippedMarks,
+            Self::Outbox(_) => Feature::Outboxes,
             Self::Alter(MembershipChange::Replace { .. }) => Feature::Replacements,
             Self::ModuleCommand(ModuleCommand::DeactivateVersion { .. }) => {
                 Feature::VersionConflicts

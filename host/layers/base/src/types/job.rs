@@ -17,3 +17,8 @@ pub struct JobId {
     pub key: Bytes,
 }
 codec!(struct JobId { due_us, since, key });
+
+impl JobId {
+    /// The area of the state in which the id of a job is found by its module and key.
+    pub const BY_KEY: &'static [u8] = &[0x0a, 1];
+}

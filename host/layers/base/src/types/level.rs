@@ -128,6 +128,8 @@ pub enum Feature {
     JobsWaitAfterLeap,
     /// A command that finds its entry full is left for a later one, and its rows have a limit.
     BoundedEntries,
+    /// Requests of modules to other services, their hold after a restore, and webhooks.
+    Outboxes,
     /// Jobs that follow each other in an entry share an instance, and none overtakes another.
     JobSeries,
     /// One command replaces a frontend that has lost its log.
@@ -165,6 +167,7 @@ impl Feature {
             | Self::GroupsOfProviders
             | Self::NarrowPrivileges
             | Self::KeyHorizons
+            | Self::Outboxes
             | Self::BoundedEntries
             | Self::JobSeries
             | Self::Replacements

@@ -158,15 +158,15 @@ fn rest_after(applying: Duration, has_clients: bool) -> Duration {
     if has_clients { REST_MAX.min(applying * REST) } else { Duration::ZERO }
 }
 
-/// Returns the next command and the time until it is due. Returns `None` if there is no command, or
-/// if this frontend does not lead.
+/// Returns the next command and the time until it is due. Returns `None` if there is no command, if
+/// it is a held job, or if this frontend does not lead.
 fn remaining(
     cluster: &Cluster,
     next: impl Fn(&MachineView) -> Option<Due>,
 ) -> Option<(HostCommand, Duration)> {
     let view = cluster.machine().view();
     let Due { command, at_us } = next(&view)?;
-    if !cluster.node().status().is_leader {
+    if !cluster.node().status().is_leader || (command.runs_job() && view.are_jobs_held()) {
         return None;
     }
     Some((command, Duration::from_micros(at_us.saturating_sub(now_us(cluster, &view)))))

@@ -48,6 +48,8 @@ pub struct RestoreOptions {
     pub edit_log_port: u16,
     /// The last LSN to restore. By default, the whole backup is restored.
     pub lsn: Option<u64>,
+    /// True if no job of any module may run until an operator resumes them.
+    pub hold_jobs: bool,
 }
 
 /// Restores a backup. Returns the manifest of the backup and the new generation.
@@ -94,6 +96,7 @@ pub fn restore(
         ),
         term: end.leader_id.term.max(manifest.last.leader_id.term),
         cut: None,
+        holds_jobs: options.hold_jobs,
         digest: (wanted == last).then_some(manifest.digest),
         note: format!(
             "restored to LSN {wanted} from a backup of generation {} that holds LSN {first} to \

@@ -27,6 +27,7 @@ mod migration;
 mod module_command;
 mod modules;
 mod observer;
+mod outbox;
 mod permission;
 mod purge;
 mod room;

@@ -72,6 +72,10 @@ impl MachineView {
             Action::Module { digest, .. } => return Some(("a call of", digest)),
             Action::Keyed(command) => return Some(("a call of", command.digest)),
             Action::Batch(command) => return Some(("a batch of calls of", command.digest)),
+            Action::Host(HostCommand::Outbox(command)) => {
+                let active = self.registry().find_active_named(command.called_module()?)?;
+                return Some(("an answer or a webhook for", active.digest));
+            }
             Action::Host(command) => command,
             Action::Clock(_) => return None,
         };

@@ -15,10 +15,10 @@ use bytes::Bytes;
 use quorate_wire::{Codec, codec};
 
 use super::place::Active;
-use super::{MachineView, keys, rows};
+use super::{MachineView, keys, outbox, rows};
 use crate::types::timekeeping::{JobReview, Pause};
 use crate::types::{JobId, Lsn, Range, Scan, View, ViewError};
-use crate::wasm::{JobChange, Overlay};
+use crate::wasm::{JobChange, OutboxRows, Overlay};
 
 /// Pause before a failed job runs again, in microseconds. It doubles with each failure.
 const RETRY_PAUSE_US: u64 = 1_000_000;
@@ -29,9 +29,9 @@ const RETRY_PAUSE_MAX_US: u64 = 3600 * RETRY_PAUSE_US;
 pub const FAILING_RUNS: u32 = 3;
 
 /// Maximum number of jobs in one step of a review.
-const REVIEW_JOBS_MAX: usize = 1024;
+pub(super) const REVIEW_JOBS_MAX: usize = 1024;
 /// The size of those jobs at which a step ends, in bytes.
-const REVIEW_BYTES: usize = 1 << 20;
+pub(super) const REVIEW_BYTES: usize = 1 << 20;
 
 /// A waiting job: work that a module has scheduled for a later time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,8 +50,7 @@ codec!(struct Job { id, payload, failures, error });
 impl Job {
     /// Returns the job to put again after a run that failed at `lsn`.
     pub fn failed(self, error: String, lsn: Lsn, now_us: u64) -> Self {
-        let pause = RETRY_PAUSE_US.saturating_mul(1 << self.failures.min(12));
-        let due_us = now_us.saturating_add(pause.min(RETRY_PAUSE_MAX_US));
+        let due_us = now_us.saturating_add(retry_pause_us(self.failures));
         let id = JobId { due_us, since: lsn, key: self.id.key };
         Self { id, failures: self.failures.saturating_add(1), error: Some(error), ..self }
     }
@@ -63,6 +62,11 @@ impl Job {
         job.id.due_us = now_us.saturating_add(RETRY_PAUSE_MAX_US);
         job
     }
+}
+
+/// Returns the pause after a failure that follows so many others, in microseconds.
+pub(super) fn retry_pause_us(earlier_failures: u32) -> u64 {
+    RETRY_PAUSE_US.saturating_mul(1 << earlier_failures.min(12)).min(RETRY_PAUSE_MAX_US)
 }
 
 /// Applies the job changes that a call of a module requested at `lsn`. `pause_of` returns the pause
@@ -116,6 +120,12 @@ pub fn review(
     JobReview { next, shift }: JobReview,
     lsn: Lsn,
 ) -> Result<Option<JobReview>, ViewError> {
+    if next[..] >= *OutboxRows::REQUESTS {
+        let Some(shift) = shift else { return Ok(None) };
+        let next = outbox::shift_times(overlay, &next, shift)?;
+        return Ok(next.map(|next| JobReview { next, shift: Some(shift) }));
+    }
+
     let is_parked = next[..] >= *keys::PARKED_JOBS;
     let high = keys::end(if is_parked { keys::PARKED_JOBS } else { keys::JOBS });
     let range = Range { low: &next, high: &high, reverse: false };
@@ -136,9 +146,18 @@ pub fn review(
     }
     let next = match pairs.last().filter(|_| !done) {
         Some((last, _)) => Some([last, &[0][..]].concat().into()),
-        None => (!is_parked).then_some(Bytes::from_static(keys::PARKED_JOBS)),
+        None if !is_parked => Some(Bytes::from_static(keys::PARKED_JOBS)),
+        // Earlier levels have no requests, and so take no further step.
+        None if shift.is_some() => first_request_key(overlay)?,
+        None => None,
     };
     Ok(next.map(|next| JobReview { next, shift }))
+}
+
+fn first_request_key(overlay: &Overlay) -> Result<Option<Bytes>, ViewError> {
+    let low = OutboxRows::REQUESTS;
+    let range = Range { low, high: &keys::end(low), reverse: false };
+    Ok(overlay.scan(range, 1, usize::MAX)?.pairs.pop().map(|(key, _)| key))
 }
 
 /// Removes a job and returns it, if it exists.
@@ -166,7 +185,8 @@ pub fn find(
     Ok(None)
 }
 
-fn remove(overlay: &mut Overlay, module: &str, key: &[u8]) -> Result<(), ViewError> {
+/// Removes the job with a key, if there is one.
+pub fn remove(overlay: &mut Overlay, module: &str, key: &[u8]) -> Result<(), ViewError> {
     let by_key = keys::job_by_key(module, key);
     let Some(row) = overlay.get(&by_key)? else { return Ok(()) };
     overlay.delete(keys::job(module, &rows::unpack(&by_key, &row)?));
@@ -222,7 +242,7 @@ pub struct JobBacklog {
     /// The name of the module.
     pub module: String,
     /// The time for which the first job has been due, by the time of the log. So a frontend that
-    /// lags does not take the jobs for late.
+    /// lags does not take the jobs for late. Held jobs are not late either.
     pub delay: Duration,
     /// The failed runs in a row of a job that keeps failing, or 0 if none is known.
     pub failures: u32,
@@ -254,7 +274,10 @@ impl MachineView {
     pub fn job_backlogs(&self) -> Vec<JobBacklog> {
         let backlog = |active: &Active| {
             let place = self.place(active.place());
-            let due_us = place.first_job.as_ref().map_or(u64::MAX, |first| first.due_us);
+            let due_us = match &place.first_job {
+                Some(first) if !self.are_jobs_held() => first.due_us,
+                _ => u64::MAX,
+            };
             let failing = place.failing_job.as_ref().and_then(|id| {
                 rows::find::<Job>(self.store(), &keys::job(active.name(), id)).ok().flatten()
             });

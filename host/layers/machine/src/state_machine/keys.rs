@@ -9,6 +9,7 @@
 //! | `00 04`                                 | node id that was assigned last                 |
 //! | `00 05`                                 | level in force, if it was ever raised          |
 //! | `00 06`                                 | pause of deletion, and last reset of the time  |
+//! | `00 07`                                 | holds on outboxes and jobs after a restore     |
 //! | `01 node:8`                             | a registered frontend                          |
 //! | `02 00 digest:32`                       | manifest of an installed module                |
 //! | `02 01 digest:32 node:8`                | a frontend's acknowledgement of a module       |
@@ -39,6 +40,13 @@
 //! | `0a 00 length name due:8 lsn:8 key`     | a job of a module, sorted by due time          |
 //! | `0a 01 length name key`                 | id of the job with that key                    |
 //! | `0a 02 length name due:8 lsn:8 key`     | a job that waits for the end of that pause     |
+//! | `0a 03 length name id`                  | a request that waits in an outbox              |
+//! | `0a 04 length name 00 receiver 00`      | number and size of the requests to a receiver  |
+//! | `0a 04 length name 01 … due:8 id`       | an unclaimed one, sorted by due time           |
+//! | `0a 04 length name 02 … expiry:8 id`    | a claimed one, sorted by expiry                |
+//! | `0a 04 length name 03 … lsn:8 id`       | its path, headers and body, sorted by age      |
+//! | `0a 04 length name 04 … delivery:32`    | a webhook that was taken                       |
+//! | `0a 04 length name 05 time:8 key`       | the key of that row, sorted by age             |
 //! | `0b 00`                                 | number given last to a user, role or token     |
 //! | `0b 01 id:8`                            | a user                                         |
 //! | `0b 02 id:8`                            | a role                                         |
@@ -76,6 +84,7 @@ pub const MEMBERSHIP: Bytes = Bytes::from_static(&[0x00, 2]);
 pub const CLUSTER: Bytes = Bytes::from_static(&[0x00, 3]);
 pub const NEWEST_NODE: Bytes = Bytes::from_static(&[0x00, 4]);
 pub const LEVEL: Bytes = Bytes::from_static(&[0x00, 5]);
+pub const HOLDS: Bytes = Bytes::from_static(&[0x00, 7]);
 pub const FRONTENDS: &[u8] = &[0x01];
 pub const MANIFESTS: &[u8] = &[0x02, 0];
 pub const ACKNOWLEDGEMENTS: &[u8] = &[0x02, 1];
@@ -102,7 +111,7 @@ pub const RECOVERIES: &[u8] = &[0x07];
 pub const JOIN_NONCES: &[u8] = &[0x08];
 pub const LEVELS: &[u8] = &[0x09];
 pub const JOBS: &[u8] = &[0x0a, 0];
-const JOBS_BY_KEY: &[u8] = &[0x0a, 1];
+const JOBS_BY_KEY: &[u8] = JobId::BY_KEY;
 pub const PARKED_JOBS: &[u8] = &[0x0a, 2];
 pub const NEWEST_ACCOUNT: Bytes = Bytes::from_static(&[0x0b, 0]);
 pub const USERS: &[u8] = &[0x0b, 1];
@@ -253,7 +262,7 @@ pub fn parked_job(module: &str, id: &JobId) -> Bytes {
     join(PARKED_JOBS, &[&job(module, id)[JOBS.len()..]])
 }
 
-/// Returns the name of the module in the key of a job, which may be parked.
+/// Returns the name of the module in the key of a job, which may be parked, or of a request.
 pub fn module_of_job(key: &[u8]) -> Option<&str> {
     let (length, rest) = key.get(JOBS.len()..)?.split_first()?;
     std::str::from_utf8(rest.get(..usize::from(*length))?).ok()
@@ -326,6 +335,7 @@ pub fn name(key: &[u8]) -> String {
         [0x00, 4, ..] => "newest frontend",
         [0x00, 5, ..] => "level",
         [0x00, 6, ..] => "timekeeping",
+        [0x00, 7, ..] => "holds after a restore",
         [0x01, ..] => "frontend",
         [0x02, 0, ..] => "module",
         [0x02, 1, ..] => "acknowledgement",
@@ -351,6 +361,7 @@ pub fn name(key: &[u8]) -> String {
         [0x07, ..] => "recovery",
         [0x08, ..] => "join nonce of a frontend",
         [0x09, ..] => "levels of a frontend",
+        [0x0a, 3 | 4, ..] => "request or webhook of a module",
         [0x0a, ..] => "job of a module",
         [0x0b, 0, ..] => "newest account",
         [0x0b, 1, ..] => "user",

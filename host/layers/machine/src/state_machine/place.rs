@@ -197,6 +197,11 @@ impl Registry {
         self.active_modules().find(|active| active.digest == digest)
     }
 
+    /// Returns the active module with this name, in any place.
+    pub fn find_active_named(&self, name: &str) -> Option<&Active> {
+        self.active_modules().find(|active| active.name() == name)
+    }
+
     /// Returns the names whose places may have rows.
     pub fn module_names(&self) -> BTreeSet<String> {
         let known = self.modules.values().map(|module| &module.description.name);

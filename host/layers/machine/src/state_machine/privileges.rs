@@ -12,7 +12,7 @@ use super::accounts::Accounts;
 use super::place::Active;
 use super::signature;
 use crate::types::{
-    Caller, HostCommand, MembershipChange, ModuleCommand, MoveSource, PlaceCommand,
+    Caller, HostCommand, MembershipChange, ModuleCommand, MoveSource, OutboxCommand, PlaceCommand,
 };
 
 /// Settings that protect the cluster.
@@ -71,6 +71,17 @@ pub fn needed(command: &HostCommand) -> Access {
             ..
         } => Access::All(&[SystemPrivilege::Plugin]),
         HostCommand::Account(_) => Access::Accounts,
+        HostCommand::Outbox(
+            OutboxCommand::End { .. }
+            | OutboxCommand::Resume
+            | OutboxCommand::HoldJobs
+            | OutboxCommand::ResumeJobs,
+        ) => Access::All(&[SystemPrivilege::Operate]),
+        HostCommand::Outbox(
+            OutboxCommand::Claim { .. }
+            | OutboxCommand::Finish { .. }
+            | OutboxCommand::Deliver { .. },
+        ) => Access::Host,
         HostCommand::Found { .. }
         | HostCommand::Recover { .. }
         | HostCommand::AnnounceFrontend { .. }

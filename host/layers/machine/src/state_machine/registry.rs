@@ -15,6 +15,7 @@ use super::accounts::Accounts;
 use super::jobs;
 use super::keys;
 use super::modules::{LoadError, Modules};
+use super::outbox::Holds;
 use super::place::{Active, Place};
 use super::rows;
 use super::rules::Rules;
@@ -64,6 +65,7 @@ pub struct Registry {
     pub purge: Option<Purge>,
     pub settings: BTreeMap<String, String>,
     pub timekeeping: Timekeeping,
+    pub holds: Holds,
     /// Users, roles and tokens. They change rarely, so all versions of the tables share them.
     pub accounts: Arc<Accounts>,
 }
@@ -225,6 +227,7 @@ impl Registry {
             purge: rows::find(view, &keys::PURGE)?,
             settings: rows::map(view, keys::SETTINGS, rows::name)?,
             timekeeping: rows::find(view, &Timekeeping::KEY)?.unwrap_or_default(),
+            holds: rows::find(view, &keys::HOLDS)?.unwrap_or_default(),
             accounts: Arc::new(Accounts::load(view)?),
         };
         modules.check_level(tables.level).map_err(crate::wasm::LoadError::Fault)?;

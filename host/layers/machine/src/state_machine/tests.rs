@@ -27,6 +27,7 @@ mod limits;
 mod membership;
 mod memory;
 mod migration;
+mod outbox;
 mod purge;
 mod ready;
 mod replay;

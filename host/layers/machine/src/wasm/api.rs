@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use quorate_wire::Api;
 use quorate_wire::api::{Field, Shape, TypeKind};
+use quorate_wire::outbound::REPEAT_HOURS_MAX;
 use wasmparser::{Parser, Payload};
 
 use super::interfaces::Needs;
@@ -25,6 +26,7 @@ impl Needs {
     /// Returns the needs of a module with an [`Api`].
     pub(crate) fn of_api(api: &Api) -> Self {
         let (level, release, interface) = match api.layout.as_ref().map(|it| &it.extension) {
+            _ if !api.receivers().is_empty() => (Level::TENTH, "0.7.0", "an outbox or a hook"),
             _ if api.has_policies() => (Level::TENTH, "0.7.0", "a policy of a table or queue"),
             _ if api.own_paths.is_some() => (Level::TENTH, "0.7.0", "a list of its own paths"),
             None => (Level::SEVENTH, "0.4.0", "an interface for applications"),
@@ -65,6 +67,7 @@ pub(super) fn check(api: &Api, imports: &[&str]) -> Result<(), String> {
     check_names("types", api.types.iter().map(|named| &named.name))?;
     check_names("tables", api.tables.iter().map(|table| &table.name))?;
     check_fields(api, "live topics", &api.topics)?;
+    check_receivers(api)?;
     for call in &api.calls {
         check_fields(api, "arguments", &call.arguments)?;
         check_shape(api, &call.result)?;
@@ -84,6 +87,21 @@ pub(super) fn check(api: &Api, imports: &[&str]) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+fn check_receivers(api: &Api) -> Result<(), String> {
+    let receivers: Vec<_> = api.receivers().into_iter().map(str::to_owned).collect();
+    check_names("receivers", receivers.iter())?;
+    check_names("outboxes", api.outboxes.iter().map(|outbox| &outbox.name))?;
+    check_names("hooks", api.hooks.iter().map(|hook| &hook.receiver))?;
+    api.hooks.iter().try_for_each(|hook| check_names("headers", hook.headers.iter()))?;
+    match api.outboxes.iter().find(|outbox| outbox.repeat_hours > REPEAT_HOURS_MAX) {
+        Some(outbox) => Err(format!(
+            "outbox {} may repeat a request for at most {REPEAT_HOURS_MAX} hours",
+            outbox.name
+        )),
+        None => Ok(()),
+    }
 }
 
 fn check_names<'n>(kind: &str, names: impl Iterator<Item = &'n String>) -> Result<(), String> {

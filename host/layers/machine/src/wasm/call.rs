@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::Limits;
+use quorate_wire::{Api, Limits};
 use wasmtime::ResourceLimiter;
 
 use super::abi::{self, Context};
@@ -47,6 +47,9 @@ pub struct EntryContext {
     pub seed: [u8; 32],
     /// The generations that led to the state. Only `evaluate`, `relation` and `scan` have them.
     pub history: Option<Arc<dyn History>>,
+    /// The time of a backup, if this call handles an answer that the history which was lost after
+    /// that backup may have got too. The requests of the call may then have been sent already.
+    pub lost_since_us: Option<u64>,
 }
 
 /// The data of a call of `evaluate` beside its arguments and its result.
@@ -184,6 +187,8 @@ pub(super) struct Call {
     pub memory: MemoryLimit,
     /// The name and version of the module, for the local log.
     pub module: Arc<str>,
+    /// The interface of the module. Only replicated calls have it.
+    pub api: Option<Arc<Api>>,
     /// A buffer for the key of a read, so that reads allocate nothing.
     pub scratch: Vec<u8>,
     /// Records the imports, if a tracer was set.
@@ -219,6 +224,7 @@ impl Call {
             written_rows_max: usize::MAX,
             memory: MemoryLimit::new(limits.memory_bytes.min(bytes_max)),
             module,
+            api: None,
             scratch: Vec::new(),
             tracer: None,
             log: None,

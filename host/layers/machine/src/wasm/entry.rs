@@ -190,7 +190,7 @@ impl EntryRun {
     ) -> Result<(Outcome, Effects), Fault> {
         crate::logging::cost("command");
         let ended = match &self.module.code {
-            Code::Native(module) => native::run(overlay, &self.prefix, |store| {
+            Code::Native(module) => native::run(overlay, &self.prefix, &context, |store| {
                 module.apply(store, &context, command).map(|reply| reply.pack())
             })?,
             Code::Component(_) | Code::Rule(_) => self.run(
@@ -227,7 +227,7 @@ impl EntryRun {
         payload: &[u8],
     ) -> Result<Result<Effects, Outcome>, Fault> {
         let ended = match &self.module.code {
-            Code::Native(module) => native::run(overlay, &self.prefix, |store| {
+            Code::Native(module) => native::run(overlay, &self.prefix, &context, |store| {
                 module.run_job(store, &context, key, payload)
             })?,
             Code::Component(_) | Code::Rule(_) => self.run(
@@ -257,7 +257,7 @@ impl EntryRun {
         cursor: Option<&[u8]>,
     ) -> Result<Result<Option<Vec<u8>>, Outcome>, Fault> {
         let ended = match &self.module.code {
-            Code::Native(module) => native::run(overlay, &self.prefix, |store| {
+            Code::Native(module) => native::run(overlay, &self.prefix, &context, |store| {
                 module.migrate(store, from_schema, cursor)
             })?,
             Code::Component(_) | Code::Rule(_) => self.run(
@@ -291,7 +291,8 @@ impl EntryRun {
         cursor: Option<&[u8]>,
     ) -> Result<Result<Page<Finding>, Outcome>, Fault> {
         if let Code::Native(module) = &self.module.code {
-            let page = native::run(overlay, &self.prefix, |store| module.check(store, cursor))?;
+            let page =
+                native::run(overlay, &self.prefix, &context, |store| module.check(store, cursor))?;
             return Ok(page.map(|(page, _)| page));
         }
         let mut findings = Vec::new();
@@ -399,6 +400,7 @@ impl EntryRun {
         let name = Arc::clone(&self.module.name);
         let mut call = Call::new(name, self.prefix.clone(), &self.limits, true);
         call.tracer = self.tracer.clone().filter(Tracer::traces_imports);
+        call.api = self.module.api().cloned();
         let compiled = self.module.compiled().map_err(CallError::Fault)?;
 
         // A trial decides nothing, so it may end as a fault when the clients' memory is used up.

@@ -10,6 +10,7 @@ pub(super) mod accounts;
 pub(super) mod cleanup;
 pub(super) mod clock;
 pub(super) mod folders;
+pub(super) mod outbox;
 pub(super) mod parts;
 pub(super) mod requests;
 pub(super) mod rules;

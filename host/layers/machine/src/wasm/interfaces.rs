@@ -135,6 +135,12 @@ const INTERFACES: &[Interface] = &[
         functions: &["valid-until"],
         link: Some(imports::watch::link),
     },
+    Interface {
+        name: "quorate:outbox/outbox@0.7.0",
+        level: Level::TENTH,
+        functions: &["send"],
+        link: Some(imports::outbox::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

@@ -6,12 +6,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate_wire::outbound::{Admission, OutboxEntry};
 use quorate_wire::{Api, Description, Failure, Finding, HttpAnswer, Reply, errors};
 
 use super::abi::{ClientSession, Request, Verdict};
 use super::call::{Effects, EntryContext, EvaluationNotes, Event, JobChange};
 use super::call_error::{Fault, ReadError};
 use super::evaluation::{Document, Evaluation};
+use super::outbox::{OutboxRows, RequestOrigin};
 use super::overlay::Overlay;
 use super::read::{Page, ReadCall};
 use super::round::{Asked, Given};
@@ -110,6 +112,7 @@ pub trait Native: Send + Sync + 'static {
 pub struct NativeStore<'a> {
     overlay: &'a mut Overlay,
     prefix: &'a [u8],
+    origin: RequestOrigin,
     effects: Effects,
     fault: parking_lot::Mutex<Option<Fault>>,
     given: Given,
@@ -118,9 +121,10 @@ pub struct NativeStore<'a> {
 }
 
 impl<'a> NativeStore<'a> {
-    fn new(overlay: &'a mut Overlay, prefix: &'a [u8]) -> Self {
+    fn new(overlay: &'a mut Overlay, prefix: &'a [u8], context: &EntryContext) -> Self {
         let (effects, fault, given, asked, has_read_state) = Default::default();
-        Self { overlay, prefix, effects, fault, given, asked, has_read_state }
+        let origin = context.into();
+        Self { overlay, prefix, origin, effects, fault, given, asked, has_read_state }
     }
 
     fn full(&self, key: &[u8]) -> Bytes {
@@ -185,6 +189,12 @@ impl<'a> NativeStore<'a> {
         self.effects.jobs.push(change);
     }
 
+    /// Stores a request to another service.
+    pub fn send(&mut self, entry: OutboxEntry) -> Admission {
+        let added = OutboxRows::new(self.prefix).add(self.overlay, entry, self.origin);
+        self.noting(added.map(Some)).unwrap_or(Admission::Full)
+    }
+
     /// Returns the last time that can be trusted, while deletion by age is paused.
     pub fn paused_at(&self) -> Option<u64> {
         self.noting(super::imports::clock::read(self.overlay)).pause.map(|pause| pause.age_us)
@@ -243,10 +253,11 @@ impl<'a> NativeStore<'a> {
 pub(super) fn run<T>(
     overlay: &mut Overlay,
     prefix: &[u8],
+    context: &EntryContext,
     call: impl FnOnce(&mut NativeStore<'_>) -> Result<T, Failure>,
 ) -> Result<Result<(T, Effects), Outcome>, Fault> {
     overlay.savepoint();
-    let mut store = NativeStore::new(overlay, prefix);
+    let mut store = NativeStore::new(overlay, prefix, context);
     let called = call(&mut store);
     let ended = store.end();
     if called.is_ok() && ended.is_ok() {
@@ -268,7 +279,7 @@ pub(super) fn evaluate(
 ) -> (Result<Evaluation, ReadError>, Asked, EvaluationNotes) {
     let ReadCall { view, prefix, context, .. } = call;
     let mut overlay = Overlay::new(view);
-    let mut space = NativeStore::new(&mut overlay, &prefix);
+    let mut space = NativeStore::new(&mut overlay, &prefix, &context);
     space.given = given;
     let evaluated = native.evaluate(&mut space, &context, session, request, documents);
     let asked = std::mem::take(space.asked.get_mut());

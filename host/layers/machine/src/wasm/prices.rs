@@ -5,7 +5,7 @@
 //! their loaded modules. Each set of engines takes 65 GiB of address space, so an entry uses the
 //! engines and the machine code of the one before it if it can.
 
-use quorate_wire::fuel::{BYTE, CALL, JOB, ROW, SEEK, WRITE};
+use quorate_wire::fuel::{BYTE, CALL, JOB, REQUEST, ROW, SEEK, WRITE};
 use wasmparser::Operator;
 
 use crate::types::Level;
@@ -41,13 +41,22 @@ pub(crate) struct Prices {
     /// Each change of a job. A job has two rows (see `state_machine::jobs`), and those of an
     /// earlier job with the same key are removed.
     pub job: u64,
+    /// Each request in an outbox.
+    pub request: u64,
     /// Each byte that is read or written.
     pub byte: u64,
 }
 
 impl Prices {
-    pub const FIRST: Self =
-        Self { call: CALL, seek: SEEK, row: ROW, write: WRITE, job: JOB, byte: BYTE };
+    pub const FIRST: Self = Self {
+        call: CALL,
+        seek: SEEK,
+        row: ROW,
+        write: WRITE,
+        job: JOB,
+        request: REQUEST,
+        byte: BYTE,
+    };
 }
 
 /// All price lists, the oldest first.

@@ -81,6 +81,7 @@ fn a_damaged_block_under_good_checksums_is_refused_before_anything_is_restored()
         host: "127.0.0.1".to_owned(),
         edit_log_port: 9010,
         lsn: None,
+        hold_jobs: false,
     };
     let mut files = files_of_a_state(dir.path());
 

@@ -28,6 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use quorate_wire::Codec;
 
 use crate::maintenance::error::MaintenanceError;
@@ -38,9 +39,9 @@ use crate::storage::{
     DirectorySnapshots, Identity, Log, Note, Notes, Snapshots, StateStore, discard,
 };
 use crate::types::{
-    Action, Batch, BatchHeader, Caller, ClusterId, Command, Entry, EntryPayload, Frontend,
-    FrontendKind, Generation, HostCommand, LeaderId, LogId, Lsn, Membership, NodeId, Outcome, Peer,
-    RequestId, StateDigest, Vote, wall_clock_us,
+    Action, Batch, BatchHeader, Caller, ClusterId, Command, Entry, EntryPayload, Feature, Frontend,
+    FrontendKind, Generation, HostCommand, LeaderId, LogId, Lsn, Membership, NodeId, OutboxCommand,
+    Outcome, Peer, RequestId, StateDigest, Vote, wall_clock_us,
 };
 use crate::wasm::Fault;
 
@@ -60,6 +61,8 @@ pub(in crate::maintenance) struct NewGeneration {
     pub digest: Option<StateDigest>,
     /// The reason for the new generation, which is stored in the state.
     pub note: String,
+    /// True if no job may run until an operator resumes them.
+    pub holds_jobs: bool,
 }
 
 /// The result of beginning a generation.
@@ -157,14 +160,24 @@ fn apply_all(
     if let Some(wanted) = beginning.digest.filter(|wanted| *wanted != view.digest()) {
         return Err(MaintenanceError::Digest { lsn: kept, found: view.digest(), wanted });
     }
+    if beginning.holds_jobs && !view.level().has(Feature::Outboxes) {
+        return Err(MaintenanceError::Refused(format!(
+            "jobs can be held only from level {} on, and the backup is at level {}; empty the \
+             directory, and restore without --hold-jobs",
+            Feature::Outboxes.level(),
+            view.level()
+        )));
+    }
     let entries = entries(kept, cluster, generation, beginning)?;
     let command = entries[1].log_id;
     log.append_durably(entries.to_vec())?;
     log.commit_durably(command)?;
     let outcomes = apply(&mut applier, log, &entries)?;
     match outcomes.as_slice() {
-        [Outcome::Applied(_)] => found(&machine, cluster, generation),
-        [Outcome::Refused(failure)] => Err(MaintenanceError::Refused(failure.message.clone())),
+        [Outcome::Applied(_)] | [Outcome::Applied(_), Outcome::Applied(_)] => {
+            found(&machine, cluster, generation)
+        }
+        [Outcome::Refused(failure), ..] => Err(MaintenanceError::Refused(failure.message.clone())),
         other => Err(MaintenanceError::Refused(format!("{other:?}"))),
     }
 }
@@ -194,19 +207,20 @@ fn entries(
     let nodes = BTreeMap::from([(node, peer)]);
     let membership = Membership::new(vec![BTreeSet::from([node])], nodes)
         .map_err(|error| MaintenanceError::Refused(error.to_string()))?;
-    let command = Command {
-        // Frontends draw their client ids at random too.
-        request: RequestId { client: rand::random(), sequence: 1 },
-        floor: 1,
-        caller: Caller::HOST,
-        action: Action::Host(HostCommand::Recover {
-            cluster,
-            generation,
-            frontend: beginning.frontend,
-            note: beginning.note,
-        }),
+    let NewGeneration { frontend, note, holds_jobs, .. } = beginning;
+    let mut commands = vec![HostCommand::Recover { cluster, generation, frontend, note }];
+    if holds_jobs {
+        commands.push(HostCommand::Outbox(OutboxCommand::HoldJobs));
+    }
+
+    // Frontends draw their client ids at random too.
+    let client = rand::random();
+    let pack = |(sequence, command): (u64, HostCommand)| {
+        let (request, action) = (RequestId { client, sequence }, Action::Host(command));
+        Bytes::from(Command { request, floor: 1, caller: Caller::HOST, action }.pack())
     };
-    let batch = Batch::pack(BatchHeader::now(), [command.pack().into()].iter());
+    let packed: Vec<_> = (1..).zip(commands).map(pack).collect();
+    let batch = Batch::pack(BatchHeader::now(), packed.iter());
     Ok([
         Entry { log_id: log_id(kept.0 + 1), payload: EntryPayload::Membership(membership) },
         Entry { log_id: log_id(node.0), payload: EntryPayload::Normal(batch) },

@@ -127,6 +127,7 @@ impl Recovery {
             cut: survivor.survey.committed.filter(|_| options.drop_uncommitted),
             digest: None,
             note,
+            holds_jobs: false,
         };
         drop(others);
         begin(survivor.ground, (identity.cluster, identity.generation), beginning)

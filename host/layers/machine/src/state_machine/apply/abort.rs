@@ -12,11 +12,11 @@ use crate::state_machine::culprit::at_place;
 use crate::state_machine::{jobs, keys};
 use crate::types::abort::Abort;
 use crate::types::wording::STATE_DIFFERS;
-use crate::types::{HostCommand, JobId, Outcome, PlaceCommand};
+use crate::types::{HostCommand, JobId, OutboxCommand, Outcome, PlaceCommand};
 use crate::wasm::Fault;
 
 /// The error that an aborted job or step of a migration keeps.
-const ABORTED: &str = "an operator has aborted it, because no frontend could run it";
+pub(super) const ABORTED: &str = "an operator has aborted it, because no frontend could run it";
 
 impl Run<'_> {
     /// Stores the aborts of the present entry, so that its digest covers them.
@@ -61,6 +61,11 @@ impl Run<'_> {
 impl Host<'_> {
     /// Keeps the leader from proposing an aborted command again.
     pub fn give_up(&mut self, command: HostCommand) -> Result<(), Fault> {
+        if let HostCommand::Outbox(OutboxCommand::Finish { module, request, claim, result }) =
+            command
+        {
+            return self.finish(&module, &request, (claim, result), None).map(drop);
+        }
         let Some((place, command)) = at_place(command) else { return Ok(()) };
         self.beside = place;
         match command {

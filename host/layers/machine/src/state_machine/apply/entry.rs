@@ -36,7 +36,7 @@ pub(super) struct Guest {
     /// Only the run that was used last has an instance, which bounds the memory of an entry.
     pub beside: BTreeMap<ModuleDigest, EntryRun>,
     /// The jobs since the last command that was no job.
-    jobs: JobSeries,
+    pub jobs: JobSeries,
 }
 
 /// The LSN of the latest activation in a place, and whether all rows have that module's schema.
@@ -366,6 +366,7 @@ impl Run<'_> {
             rules: self.registry.call_rules(Wait::Not),
             seed: seed(cluster, lsn, index, &header.entropy),
             history: None,
+            lost_since_us: None,
         }
     }
 
@@ -397,6 +398,7 @@ impl Run<'_> {
         let outcome = host.run(command, series)?;
         if recovers && matches!(outcome, Outcome::Applied(_)) {
             host.pause_after_gap(time_before_us);
+            host.hold_outboxes(time_before_us);
         }
         let migration = host.place().migration.as_ref();
         host.modules.traps.note_migration(context.lsn, migration, calls.take());

@@ -83,6 +83,10 @@ impl Host<'_> {
             HostCommand::ModuleCommand(lifecycle) => return self.lifecycle(lifecycle),
             HostCommand::MigrateStep { since, step } => return self.migrate_step(since, step),
             HostCommand::RunJob(id) => return self.run_job(&id, series),
+            HostCommand::Outbox(command) => {
+                let mut alone = JobSeries::default();
+                return self.run_outbox_command(command, series.unwrap_or(&mut alone));
+            }
             HostCommand::Account(command) => self.change_accounts(command),
             HostCommand::MarkShipped { digest, release } => self.mark_shipped(digest, release),
             // The name becomes part of keys, so it must be one that an installation has checked.

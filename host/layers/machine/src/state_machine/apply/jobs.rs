@@ -5,8 +5,9 @@ use quorate_wire::errors;
 
 use super::entry::command_run;
 use super::host::{Host, outcome};
+use super::outbox::lost_since_us;
 use crate::contract::offers_lake;
-use crate::state_machine::jobs;
+use crate::state_machine::jobs::{self, Job};
 use crate::state_machine::place::{Active, Place};
 use crate::state_machine::registry::Registry;
 use crate::state_machine::work::WorkKind;
@@ -29,12 +30,21 @@ pub struct JobSeries {
 impl JobSeries {
     /// Returns whether a job may run now. Otherwise the leader proposes it again.
     fn admits(&mut self, active: &Active, id: &JobId, first: Option<&JobId>) -> bool {
+        self.turn_to(active);
+
+        // Jobs that were proposed together can reach the log in another order, after an election.
+        !self.is_spent() && first == Some(id)
+    }
+
+    /// Begins a new series if the last job was one of another module.
+    fn turn_to(&mut self, active: &Active) {
         if !self.last_run.as_ref().is_some_and(|run| run.is_of(&active.module)) {
             *self = Self::default();
         }
+    }
 
-        // Jobs that were proposed together can reach the log in another order, after an election.
-        self.fuel < SERIES_FUEL_MAX && first == Some(id)
+    pub fn is_spent(&self) -> bool {
+        self.fuel >= SERIES_FUEL_MAX
     }
 }
 
@@ -48,8 +58,8 @@ impl Host<'_> {
     ) -> Result<Outcome, Fault> {
         let Some(active) = self.place().active.clone() else { return outcome(Ok(0)) };
         let description = active.module.description();
-        let (lsn, now_us) = (self.context.lsn, self.context.time_us);
-        if now_us < id.due_us {
+        let now_us = self.context.time_us;
+        if now_us < id.due_us || self.registry.holds.are_jobs_held {
             return outcome(Ok(0));
         }
         let mut alone = JobSeries::default();
@@ -73,15 +83,68 @@ impl Host<'_> {
             return outcome(Ok(1));
         }
 
-        let limits = self.registry.limits_of(&active);
+        self.run_taken_job(&active, job, series)?;
+        outcome(Ok(1))
+    }
+
+    /// Runs a job that is not in the state, and puts it there if it fails.
+    pub(super) fn run_taken_job(
+        &mut self,
+        active: &Active,
+        job: Job,
+        series: &mut JobSeries,
+    ) -> Result<(), Fault> {
+        let (lsn, now_us) = (self.context.lsn, self.context.time_us);
+        let error = match self.call_job(active, &job.id.key, &job.payload, series)? {
+            Ok(()) => return Ok(()),
+            Err(Outcome::Refused(failure))
+                if errors::DELETION_PAUSED.is(&failure)
+                    && self.registry.timekeeping.pause.is_some() =>
+            {
+                jobs::park(self.overlay, active.name(), job);
+                return advance_first(
+                    self.registry.place_mut(active.place()),
+                    self.overlay,
+                    now_us,
+                );
+            }
+            Err(Outcome::Refused(failure)) => failure.message,
+            Err(Outcome::Rejected(rejection)) => rejection.failure().message,
+            Err(Outcome::Applied(_)) => unreachable!("a job that was applied has effects"),
+        };
+
+        let job = job.failed(error, lsn, now_us);
+        jobs::put(self.overlay, active.name(), &job);
+        let place = self.registry.place_mut(active.place());
+        if job.failures >= jobs::FAILING_RUNS {
+            place.failing_job = Some(job.id);
+        }
+        advance_first(place, self.overlay, now_us)
+    }
+
+    /// Calls the module's function `run-job`, and makes its effects. The inner error is the outcome
+    /// of a call that has failed.
+    pub(super) fn call_job(
+        &mut self,
+        active: &Active,
+        key: &[u8],
+        payload: &[u8],
+        series: &mut JobSeries,
+    ) -> Result<Result<(), Outcome>, Fault> {
+        let limits = self.registry.limits_of(active);
         let mut run = command_run(&active.module, active.place(), limits, self.tracer.clone());
+        series.turn_to(active);
         if let Some(earlier) = series.last_run.take() {
             run.inherit_instance(earlier);
         }
-        let context =
-            EntryContext { caller: Caller::HOST, schema: active.schema, ..self.context.clone() };
+        let context = EntryContext {
+            caller: Caller::HOST,
+            schema: active.schema,
+            lost_since_us: lost_since_us(key, payload),
+            ..self.context.clone()
+        };
         let fuel = run.fuel_left();
-        let ended = run.run_job(self.overlay, context, &id.key, &job.payload)?;
+        let ended = run.run_job(self.overlay, context, key, payload)?;
 
         let bytes = self.overlay.written_bytes() + ended.as_ref().map_or(0, Effects::bytes);
         let (fuel, has_trapped) =
@@ -90,35 +153,14 @@ impl Host<'_> {
         series.fuel = series.fuel.saturating_add(fuel);
         series.last_run = Some(run);
 
-        match ended {
-            Ok(effects) => {
-                self.events = effects.events;
-                self.registry.rules.change(self.overlay, &description.name, &effects.rules);
-                change(self.registry, active.place(), self.overlay, effects.jobs, (lsn, now_us))?;
-            }
-            Err(Outcome::Refused(failure))
-                if errors::DELETION_PAUSED.is(&failure)
-                    && self.registry.timekeeping.pause.is_some() =>
-            {
-                jobs::park(self.overlay, &description.name, job);
-                advance_first(self.registry.place_mut(active.place()), self.overlay, now_us)?;
-            }
-            Err(ended) => {
-                let error = match ended {
-                    Outcome::Refused(failure) => failure.message,
-                    Outcome::Rejected(rejection) => rejection.failure().message,
-                    Outcome::Applied(_) => unreachable!("a job that was applied has effects"),
-                };
-                let job = job.failed(error, lsn, now_us);
-                jobs::put(self.overlay, &description.name, &job);
-                let place = self.registry.place_mut(active.place());
-                if job.failures >= jobs::FAILING_RUNS {
-                    place.failing_job = Some(job.id);
-                }
-                advance_first(place, self.overlay, now_us)?;
-            }
-        }
-        outcome(Ok(1))
+        let effects = match ended {
+            Ok(effects) => effects,
+            Err(failed) => return Ok(Err(failed)),
+        };
+        let at = (self.context.lsn, self.context.time_us);
+        self.events = effects.events;
+        self.registry.rules.change(self.overlay, active.name(), &effects.rules);
+        change(self.registry, active.place(), self.overlay, effects.jobs, at).map(Ok)
     }
 }
 
@@ -149,7 +191,7 @@ pub fn change(
 
 /// Updates a place's copy of the job that is due first, after jobs were taken or put at `now_us`.
 /// No job is put with an earlier time than that.
-fn advance_first(place: &mut Place, overlay: &Overlay, now_us: u64) -> Result<(), Fault> {
+pub fn advance_first(place: &mut Place, overlay: &Overlay, now_us: u64) -> Result<(), Fault> {
     let now = JobId { due_us: now_us, since: Lsn(0), key: Bytes::new() };
     let earliest = place.first_job.as_ref().map_or(&now, |first| first.min(&now)).clone();
     find_first(place, overlay, Some(&earliest))

@@ -1,5 +1,6 @@
-//! Removes the rows of a module that is no longer installed: its store, jobs and idempotency keys,
-//! and at the end its history beside the default module, the grants on it and its hold on rules.
+//! Removes the rows of a module that is no longer installed: its store, jobs, requests and
+//! idempotency keys, and at the end its history beside the default module, the grants on it and its
+//! hold on rules.
 //!
 //! The rows belong to the name of the module. They stay when the last version is retired, so that a
 //! later version finds them. A client removes them with `PURGE MODULE`. That command and each
@@ -14,7 +15,7 @@ use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
 use crate::state_machine::registry::{Installed, Purge};
 use crate::types::{Feature, Lsn};
-use crate::wasm::RuleChange;
+use crate::wasm::{OutboxRows, RuleChange};
 
 /// Maximum number of rows that one step removes.
 pub const PURGE_STEP_ROWS: usize = 1024;
@@ -54,7 +55,11 @@ impl Host<'_> {
         let name = &purge.name;
         // These ranges are in key order, so those below `purge.next` are empty already.
         let jobs = [keys::jobs(name), keys::job_by_key(name, &[])];
-        for low in jobs.into_iter().chain([keys::idempotency(name), keys::space(name)]) {
+        let outbox = OutboxRows::new(&keys::space(name));
+        let requests = [OutboxRows::REQUESTS, OutboxRows::BY_RECEIVER];
+        let requests = requests.map(|area| outbox.key(area, &[]));
+        let others = [keys::idempotency(name), keys::space(name)];
+        for low in jobs.into_iter().chain(requests).chain(others) {
             let high = keys::end(&low);
             let low = low.max(purge.next.clone());
             let removed = self.overlay.delete_step(&low, &high, PURGE_STEP_ROWS)?;

@@ -40,6 +40,10 @@ impl Run<'_> {
         let Some(digest) = action.module() else {
             // Of the host's commands, only jobs, steps and activations run code of a module.
             let Action::Host(command) = action else { return false };
+            // Unlike a stored job, an answer or a webhook is lost if its series passes over it.
+            if let crate::types::HostCommand::Outbox(command) = command {
+                return command.called_module().is_some() && (is_full || guest.jobs.is_spent());
+            }
             return is_full && at_place(command.clone()).is_some();
         };
 

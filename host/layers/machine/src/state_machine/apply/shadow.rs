@@ -118,6 +118,7 @@ impl Shadow {
             level,
             purge: rows::find(&*view, &keys::PURGE)?,
             timekeeping: rows::find(&*view, &Timekeeping::KEY)?.unwrap_or_default(),
+            holds: rows::find(&*view, &keys::HOLDS)?.unwrap_or_default(),
             accounts: Arc::new(Accounts::load(&*view)?),
             ..Registry::load_for_rules(&*view, &modules)?
         };
@@ -293,7 +294,8 @@ impl Shadow {
     /// Returns a command of the host as it runs in the tested place, if the module can notice it.
     fn to_run(&self, command: &HostCommand) -> Option<HostCommand> {
         match (command, &self.beside) {
-            (HostCommand::Account(_), _) | (HostCommand::RunJob(_), None) => Some(command.clone()),
+            (HostCommand::Account(_) | HostCommand::Outbox(_), _)
+            | (HostCommand::RunJob(_), None) => Some(command.clone()),
             (HostCommand::Set(all), Some(_)) if sets_fuel(all) => Some(command.clone()),
             (HostCommand::Beside { name, command: PlaceCommand::RunJob(id) }, Some(own)) => {
                 (name == own).then(|| HostCommand::RunJob(id.clone()))

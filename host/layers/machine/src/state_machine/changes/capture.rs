@@ -64,6 +64,10 @@ impl Observer for Recorder {
     fn begin_command(&mut self, context: &EntryContext, action: &Action, registry: &Registry) {
         self.beside = match action {
             Action::Host(HostCommand::Beside { name, .. }) => Some(name.clone()),
+            Action::Host(HostCommand::Outbox(command)) => {
+                let active = command.called_module().and_then(|it| registry.find_active_named(it));
+                active.and_then(|active| active.place()).map(str::to_owned)
+            }
             _ => {
                 let active = action.module().and_then(|digest| registry.find_active(digest));
                 active.and_then(|active| active.place()).map(str::to_owned)

@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 use crate::state_machine::registry::Registry;
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    AckPolicy, ActivationRequest, ActivationTime, Frontend, HostCommand, JobId, Lsn, Membership,
-    MembershipChange, ModuleCommand, ModuleManifest, NodeId, Outcome, PlaceCommand, Ports,
-    format_time,
+    AckPolicy, ActivationRequest, ActivationTime, AttemptResult, Frontend, HostCommand, JobId, Lsn,
+    Membership, MembershipChange, ModuleCommand, ModuleManifest, NodeId, OutboxCommand, Outcome,
+    PlaceCommand, Ports, format_time,
 };
 
 /// The description of a command.
@@ -125,8 +125,38 @@ pub fn describe_command(
             }),
         ),
         HostCommand::Account(command) => account::describe(command),
+        HostCommand::Outbox(command) => about_outbox(command),
     };
     CommandDescription { name, details }
+}
+
+/// Leaves out headers and bodies, because those who watch a cluster need not see a module's data.
+fn about_outbox(command: &OutboxCommand) -> (&'static str, Value) {
+    let shown = |request: &[u8]| request.escape_ascii().to_string();
+    match command {
+        OutboxCommand::Claim { module, requests, .. } => {
+            ("claim_requests", json!({ "module": module, "requests": requests.len() }))
+        }
+        OutboxCommand::Finish { module, request, result, .. } => {
+            let result = match result {
+                AttemptResult::Answered { status, .. } => json!(status),
+                AttemptResult::Unsent(_) => json!("unsent"),
+                AttemptResult::Invalid(_) => json!("invalid"),
+                AttemptResult::Lost(_) => json!("lost"),
+            };
+            let request = shown(request);
+            ("finish_request", json!({ "module": module, "request": request, "result": result }))
+        }
+        OutboxCommand::End { module, request } => {
+            ("end_request", json!({ "module": module, "request": shown(request) }))
+        }
+        OutboxCommand::Resume => ("resume_outboxes", json!({})),
+        OutboxCommand::HoldJobs => ("hold_jobs", json!({})),
+        OutboxCommand::ResumeJobs => ("resume_jobs", json!({})),
+        OutboxCommand::Deliver { module, receiver, .. } => {
+            ("deliver_webhook", json!({ "module": module, "receiver": receiver }))
+        }
+    }
 }
 
 /// Describes a command for the clock after it has run at `lsn`.

@@ -1,14 +1,16 @@
 //! Looks at the rows and the jobs that a module has stored.
 
 use bytes::Bytes;
+use quorate_wire::Codec;
 use quorate_wire::layout::{Node, NodeId, QUEUED_JOBS, queue_prefix};
 use quorate_wire::migration::{Relocation, Segment};
+use quorate_wire::outbound::{AnswerPayload, OUTBOX_QUEUES};
 
 use super::copy_progress::CopyProgress;
 use super::fit::{Decoder, Unfit};
-use crate::state_machine::{jobs, keys};
+use crate::state_machine::{jobs, keys, rows};
 use crate::types::{Range, Scan, ViewError};
-use crate::wasm::Overlay;
+use crate::wasm::{OutboxRows, Overlay, WaitingRequest};
 
 /// The rows of one table that an activation reads to prove that they are readable: some seconds of
 /// work, for which all commands wait.
@@ -28,7 +30,7 @@ const PAGE_BYTES: usize = 4 << 20;
 pub(super) enum Values<'a> {
     /// The rows with a tag.
     Table(u8),
-    /// The payloads of the jobs in a queue.
+    /// The payloads of the jobs in a queue, or of the requests and answers of an outbox.
     Queue(&'a str),
 }
 
@@ -147,6 +149,9 @@ impl<'a> StoredRows<'a> {
     ) -> Result<Option<T>, ViewError> {
         let tag = match values {
             Values::Table(tag) => tag,
+            Values::Queue(name) if name.starts_with(OUTBOX_QUEUES) => {
+                return self.find_in_outbox(&queue_prefix(name), page_rows, look);
+            }
             Values::Queue(name) => {
                 let low = keys::job_by_key(self.module, &queue_prefix(name));
                 return self.find_between(&low, &keys::end(&low), page_rows, |key, id| {
@@ -173,6 +178,30 @@ impl<'a> StoredRows<'a> {
             }
         }
         Ok(None)
+    }
+
+    /// Looks at the payloads of the waiting requests whose ids have a prefix, and then at those of
+    /// the answers that wait as jobs.
+    fn find_in_outbox<T>(
+        &self,
+        prefix: &[u8],
+        page_rows: usize,
+        mut look: impl FnMut(&Bytes, &Bytes) -> Option<T>,
+    ) -> Result<Option<T>, ViewError> {
+        let low = OutboxRows::new(&self.space).key(OutboxRows::REQUESTS, prefix);
+        let found = self.find_between(&low, &keys::end(&low), page_rows, |key, row| {
+            Ok(look(key, &rows::unpack::<WaitingRequest>(key, row)?.payload))
+        })?;
+        if found.is_some() {
+            return Ok(found);
+        }
+
+        let low = keys::job_by_key(self.module, prefix);
+        self.find_between(&low, &keys::end(&low), page_rows, |key, id| {
+            let job = jobs::find(self.state, self.module, key, id)?;
+            let answered = job.and_then(|job| AnswerPayload::unpack(&job.payload).ok());
+            Ok(answered.and_then(|answered| look(key, &Bytes::from(answered.payload))))
+        })
     }
 
     fn find_between<T>(

@@ -9,7 +9,7 @@ mod edges;
 mod random_types;
 mod random_versions;
 mod sequences;
-mod service;
+pub(super) mod service;
 mod versions;
 
 use self::bank::{Accounts, Approval, Bank};

@@ -60,14 +60,14 @@ fn a_module_of_a_later_release_is_refused_with_that_release() {
     ];
     for (loaded, words) in [
         (
-            importing("quorate:feeds/watch@0.7.0"),
-            "release 0.7.0 of Quorate, for quorate:feeds/watch@0.7.0",
+            importing("quorate:feeds/watch@0.8.0"),
+            "release 0.8.0 of Quorate, for quorate:feeds/watch@0.8.0",
         ),
         (importing("quorate:machine/store@1.0.0"), "release 1.0.0 of"),
-        (importing("quorate:documents/cleanup@0.6.4"), "release 0.6.4 of"),
+        (importing("quorate:documents/cleanup@0.7.4"), "release 0.7.4 of"),
         (
             importing("quorate:machine/store@0.1.1"),
-            "a release after 0.6.0 of Quorate, for quorate:machine/store@0.1.1#watch",
+            "a release after 0.7.0 of Quorate, for quorate:machine/store@0.1.1#watch",
         ),
         (exporting("quorate:hooks/idle@0.10.0"), "release 0.10.0 of"),
         (changed(&newer_machine), "quorate:machine/machine@0.1.1#idle"),
@@ -76,7 +76,7 @@ fn a_module_of_a_later_release_is_refused_with_that_release() {
         assert!(matches!(error, LoadError::TooNew { .. }), "{error}");
         assert!(error.to_string().contains(words), "{error}");
     }
-    for never in ["quorate:feeds/watch@0.1.0", "quorate:feeds/watch", "other:feeds/watch@0.7.0"] {
+    for never in ["quorate:feeds/watch@0.1.0", "quorate:feeds/watch", "other:feeds/watch@0.8.0"] {
         assert_eq!(importing(never).err(), Some(LoadError::Forbidden(vec![never.to_owned()])));
     }
 }

@@ -150,6 +150,7 @@ impl Shadow {
             accounts: CallAccounts::new(&self.registry.accounts),
             rules: self.registry.call_rules(Wait::ForCompiler),
             history: None,
+            lost_since_us: None,
         }
     }
 

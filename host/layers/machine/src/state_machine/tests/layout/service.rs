@@ -2,6 +2,7 @@
 
 use std::marker::PhantomData;
 
+use quorate_guest::outbound::{Admission, OutboxEntry};
 use quorate_guest::store::Page as StorePage;
 use quorate_guest::{Context, Deletion, Job, Machine, ReadStore, Session, WriteStore};
 use quorate_wire::{
@@ -176,6 +177,10 @@ impl WriteStore for Store<'_, '_> {
 
     fn emit(&mut self, topic: &str, key: &[u8], body: &[u8]) {
         self.0.emit(topic, key, body);
+    }
+
+    fn native_send(&mut self, entry: &OutboxEntry) -> Admission {
+        self.0.send(entry.clone())
     }
 
     fn put_job(&mut self, job: &Job) {

@@ -1,0 +1,111 @@
+//! Tests of the holds after a restore or recovery.
+
+use super::*;
+use crate::types::Generation;
+
+impl Shop {
+    /// Begins the next generation, so many hours after the last entry.
+    fn restore(&mut self, hours: u64) {
+        self.cluster.log.time_us += hours * HOUR_US;
+        let (cluster, old) = self.view().cluster().unwrap();
+        let (generation, note) = (Generation(old.0 + 1), String::new());
+        let recover = HostCommand::Recover { cluster, generation, frontend: frontend(9), note };
+        assert_eq!(affected(&self.cluster.host(recover)), 1);
+    }
+
+    fn resume(&mut self) {
+        assert_eq!(affected(&self.run(OutboxCommand::Resume)), 1);
+    }
+
+    /// Checks that the first request ends without an attempt, and runs its handler.
+    fn end_unsent(&mut self) {
+        let id = self.waiting()[0].id();
+        assert_eq!(self.claim(&id), None);
+        assert!(self.run_job());
+    }
+}
+
+#[test]
+fn a_restored_cluster_claims_nothing_until_it_is_resumed_also_after_a_restart() {
+    let (disk, runtime) = (Disk::memory(), shop_runtime());
+    let mut shop = Shop::on(&disk, &runtime, native_guest(&runtime, "first"));
+    shop.call("buy(1, 500)");
+    shop.restore(1);
+    shop.cluster = shop.cluster.restart(&disk, &runtime);
+
+    let id = shop.waiting()[0].id();
+    assert!(shop.view().are_outboxes_held());
+    assert_eq!(shop.due("payments", &mut OutboxCursor::default()), DueRequests::default());
+    assert_eq!(shop.claim(&id), None);
+    shop.resume();
+    assert!(shop.claim(&id).is_some());
+}
+
+#[test]
+fn a_restored_request_is_repeated_only_within_its_hours_since_the_backup() {
+    let mut shop = Shop::with_order();
+    shop.restore(20);
+    shop.resume();
+    assert_eq!(shop.exhaust(&status(401)), 2);
+    assert_eq!(shop.order(1), "AskThePayer 1 - 0");
+
+    // The second backup is recent, but the first lost history may have sent the request.
+    let mut shop = Shop::with_order();
+    shop.restore(20);
+    shop.resume();
+    shop.restore(3);
+    shop.resume();
+    shop.end_unsent();
+    assert_eq!(shop.order(1), "AskThePayer 1 - 0");
+}
+
+#[test]
+fn a_request_that_may_leave_only_once_is_not_sent_if_the_lost_history_may_have_sent_it() {
+    let (mut waiting, mut following) = (Shop::with_receipt(), Shop::with_order());
+    for shop in [&mut waiting, &mut following] {
+        shop.restore(1);
+        shop.resume();
+    }
+    following.attempt(status(200));
+    for mut shop in [waiting, following] {
+        shop.end_unsent();
+        assert_eq!(shop.order(1), "Paid 1 Unknown 0");
+
+        shop.call("buy(2, 500)");
+        shop.exhaust(&status(200));
+        assert_eq!(shop.order(2), "Paid 1 200 0");
+    }
+}
+
+#[test]
+fn outboxes_resume_only_after_the_overdue_jobs_whose_requests_are_in_doubt() {
+    let mut shop = Shop::new();
+    shop.call(&format!("renew(1, 500, {})", shop.cluster.log.time_us + HOUR_US));
+    shop.restore(2);
+    assert!(refusal(&shop.run(OutboxCommand::Resume)).contains("overdue jobs"));
+    assert!(shop.run_job());
+    shop.resume();
+    assert!(shop.waiting()[0].lost_since_us.is_some());
+}
+
+#[test]
+fn a_job_that_waits_after_an_old_backup_is_overdue_too() {
+    let mut shop = Shop::new();
+    shop.call(&format!("renew(1, 500, {})", shop.cluster.log.time_us + HOUR_US));
+    shop.restore(48);
+    shop.run_job();
+    assert_eq!(shop.view().first_job(), None);
+    assert!(refusal(&shop.run(OutboxCommand::Resume)).contains("CONFIRM CLOCK"));
+}
+
+#[test]
+fn held_jobs_do_not_run_until_they_are_resumed() {
+    let mut shop = Shop::new();
+    shop.call("renew(1, 500, 0)");
+    shop.restore(1);
+    shop.run(OutboxCommand::HoldJobs);
+    assert!(shop.view().are_jobs_held() && !shop.run_job());
+    assert!(refusal(&shop.run(OutboxCommand::Resume)).contains("RESUME JOBS"));
+    shop.run(OutboxCommand::ResumeJobs);
+    assert!(shop.run_job());
+}

@@ -1,0 +1,48 @@
+//! Tests of webhooks that come in.
+
+use quorate_wire::outbound::Webhook;
+
+use super::*;
+use crate::state_machine::DELIVERY_AGE_US;
+
+const DISPUTE: &str = r#"{"type": "dispute", "order": 1}"#;
+
+impl Shop {
+    pub(super) fn deliver(&mut self, receiver: &str, delivery: u8, body: &str) -> Outcome {
+        let webhook = Webhook { headers: Vec::new(), body: body.into() };
+        let (module, receiver, delivery) = (NAME.into(), receiver.into(), [delivery; 32]);
+        self.run(OutboxCommand::Deliver { module, receiver, delivery, webhook })
+    }
+}
+
+#[test]
+fn a_delivery_runs_once_and_is_forgotten_only_after_its_time() {
+    let mut shop = Shop::with_order();
+    assert_eq!(affected(&shop.deliver("payments", 1, DISPUTE)), 1);
+    for (other, step_us, runs) in [(2, DELIVERY_AGE_US - HOUR_US, 0), (3, HOUR_US, 1)] {
+        shop.cluster.log.time_us += step_us;
+        shop.deliver("payments", other, "{}");
+        assert_eq!(affected(&shop.deliver("payments", 1, DISPUTE)), runs);
+    }
+    assert_eq!(shop.order(1), "Disputed 0 - 2");
+}
+
+#[test]
+fn a_delivery_whose_hook_has_failed_runs_when_it_is_repeated() {
+    let mut shop = Shop::new();
+    assert_eq!(refusal(&shop.deliver("payments", 1, DISPUTE)), "there is no order 1");
+    assert_eq!(shop.view().first_job(), None);
+    shop.call("buy(1, 500)");
+    assert_eq!(affected(&shop.deliver("payments", 1, DISPUTE)), 1);
+}
+
+#[test]
+fn a_hook_takes_no_call_no_other_receiver_and_no_large_body() {
+    let mut shop = Shop::with_order();
+    let [called] = shop.cluster.run([module(&shop.guest, "CALL payment_event()")]);
+    assert!(refusal(&called).contains("there is no call"), "{called:?}");
+    assert!(refusal(&shop.deliver("mail", 1, DISPUTE)).contains("has a hook for 'mail'"));
+    let large = " ".repeat(BODY_BYTES_MAX) + DISPUTE;
+    assert!(refusal(&shop.deliver("payments", 1, &large)).contains("a webhook may have"));
+    assert_eq!(shop.order(1), "Charging 0 - 0");
+}
