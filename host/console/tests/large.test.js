@@ -12,7 +12,11 @@ let tab;
 
 async function prepare() {
   await cluster.start(1, () => ["lake_worker = false"]);
-  await cluster.sql("CREATE DATABASE lake.marts", "CREATE BRANCH nightly ON CATALOG lake");
+  await cluster.sql(
+    "CREATE DATABASE lake.marts",
+    "CREATE TAG bare ON CATALOG lake",
+    "CREATE BRANCH nightly ON CATALOG lake",
+  );
   for (let at = 0; at < TABLES; at++) {
     await cluster.sql(`CREATE TABLE \`lake@nightly\`.marts.t${at} (n INT)`);
   }
@@ -65,4 +69,17 @@ test("a change from before the kept history gives advice, but not if its catalog
   await tab.page.reload();
   await tab.card("Difference").getByRole("alert").waitFor();
   assert.equal(await tab.page.getByText("Keep the history").count(), 0);
+});
+
+test("the page of a database's restore leads to all tables that it has dropped", async () => {
+  for (let at = 80; at < 100; at++) {
+    await cluster.sql(`ALTER TABLE lake.marts.t${at} SET ('rule.merge-only' = 'off')`);
+  }
+  await cluster.sql("RESTORE DATABASE lake.marts TO 'bare'");
+  await tab.go("changes");
+  await tab.row("restore database").getByRole("link").click();
+  await tab.sees("the tables before and after this restore", tab.card("Difference"));
+  await tab.shoot("large-restore");
+  await tab.card("Difference").getByRole("link", { name: "Compare" }).click();
+  await tab.sees(`${TABLES}`, tab.page.locator('dt:text-is("Dropped") + dd'));
 });

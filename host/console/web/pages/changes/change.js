@@ -106,6 +106,13 @@ function Difference({ change }) {
   const hasRows =
     after?.row.TABLE_TYPE === "BASE TABLE" && OF_ROWS.some((key) => details(change)[key]);
   const show = () => {
+    // The restore of a database changes its tables, which its definition does not show.
+    if (inner?.length === 1 && details(change).moment) {
+      const [from, to] = [positionOf(lsn - 1), positionOf(lsn)];
+      const compare = anchor("Compare", link(["changes", "compare"], { catalog, from, to }));
+      return empty([compare, " the tables before and after this restore."]);
+    }
+
     const [old, fresh] = [before, after].map((one) => one?.row.TABLE_ROWS ?? "");
     return [
       (hasRows || old !== fresh) && facts([["Rows", `${count(old || 0)} → ${count(fresh || 0)}`]]),
