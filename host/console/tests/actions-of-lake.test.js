@@ -3,7 +3,15 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { Cluster, eventually, python } from "./cluster.js";
-import { acceptLoss, dialogButton, isInSight, isRefused, LAPTOP, picture } from "./shown.js";
+import {
+  acceptLoss,
+  dialogButton,
+  isInSight,
+  isRefused,
+  LAPTOP,
+  picture,
+  timedClicks,
+} from "./shown.js";
 import { visit } from "./visit.js";
 
 const cluster = new Cluster();
@@ -161,10 +169,16 @@ test("until the upgrade is finished, what needs it says so and sends nothing", a
   await tab.press("Remove", tab.row("lake.shop.early"));
   await tab.sees(advice, tab.dialog);
   assert(await dialogButton(tab, "Remove rule").isDisabled());
+  await tab.press("Cancel");
+  await cluster.sql("CREATE COMMIT RULE soon ON TABLE lake.shop.early CHECK (lost_rows <= 9)");
+  await tab.press("Drop", tab.row("soon"));
+  await tab.sees(advice, tab.dialog);
+  assert.equal(await tab.card("Loss").count(), 0);
+  await cluster.sql("DROP COMMIT RULE soon");
   await tab.go("lake", "lake", "shop", "early", "history");
   await tab.sees(advice, tab.card("Changes"));
   await tab.go("maintenance");
-  await tab.sees(advice);
+  await tab.sees(/^The upgrade is not finished. This page shows and changes a pause once/);
 
   await tab.page.unrouteAll({ behavior: "wait" });
   await tab.page.getByRole("button", { name: "Pause" }).waitFor();
@@ -364,15 +378,7 @@ test("the second half of a double click presses nothing that has come under the 
   await fillIn({ Name: "twice " });
   const box = await dialogButton(tab, "Create database").boundingBox();
   assert(box);
-  // The events say when they happened, so a busy machine cannot make two single clicks of them.
-  const browser = await tab.page.context().newCDPSession(tab.page);
-  const start = Date.now() / 1000;
-  const click = async (/** @type {number} */ seconds, /** @type {number} */ clickCount) => {
-    for (const type of /** @type {const} */ (["mousePressed", "mouseReleased"])) {
-      const event = { type, x: box.x + 9, y: box.y + 9, timestamp: start + seconds, clickCount };
-      await browser.send("Input.dispatchMouseEvent", { ...event, button: "left" });
-    }
-  };
+  const click = await timedClicks(tab, box);
   await click(0, 1);
   await tab.sees("twice", tab.card("Databases"));
   // The page counts each click that reaches it, whatever lies under the pointer now.

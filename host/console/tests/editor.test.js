@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { beforeEach, test } from "node:test";
 import { Tab } from "./browser.js";
 import { Cluster, eventually } from "./cluster.js";
-import { dialogButton, LAPTOP, picture } from "./shown.js";
+import { dialogButton, LAPTOP, picture, timedClicks } from "./shown.js";
 import { visit } from "./visit.js";
 
 const cluster = new Cluster();
@@ -162,6 +162,47 @@ test("a CSV file has the texts as they are, but for the start of a formula", asy
   );
 });
 
+test("a double click on Run, and a held Enter, run a script once", async () => {
+  await tab.run("SET @runs = 0");
+  await tab.sees(/In force:.* SET @runs/);
+  await tab.type("Statements", "SET @runs = @runs + 1; SELECT @runs");
+  const box = await tab.page.getByRole("button", { name: "Run", exact: true }).boundingBox();
+  assert(box);
+  const click = await timedClicks(tab, box);
+  await click(0, 1);
+  await endsWith(["1"]);
+  await click(0.18, 2);
+
+  await tab.page.getByLabel("Statements", { exact: true }).focus();
+  await tab.page.keyboard.down("Control");
+  await tab.page.keyboard.down("Enter");
+  await endsWith(["2"]);
+  await tab.page.keyboard.down("Enter");
+  await tab.page.keyboard.up("Enter");
+  await tab.page.keyboard.up("Control");
+  await tab.page.getByRole("button", { name: "Run", exact: true }).waitFor();
+  await tab.run("SELECT 'runs', @runs");
+  await endsWith(["runs", "2"]);
+});
+
+test("two tabs share the history, and a cleared one stays cleared", async (t) => {
+  const other = new Tab(await tab.page.context().newPage(), tab.url);
+  t.after(() => other.page.close());
+  await other.go("sql");
+  await other.settle();
+  await tab.run("SELECT 'first'");
+  await endsWith(["first"]);
+  await other.run("SELECT 'second'");
+  await other.sees("SELECT 'first'", other.card("History"));
+
+  await tab.press("Clear");
+  await tab.press("Clear");
+  await tab.sees("This browser keeps what you run");
+  await other.run("SELECT 'third'");
+  await other.sees("SELECT 'third'", other.card("History"));
+  assert.equal(await other.card("History").getByRole("listitem").count(), 1);
+});
+
 test("each role of a new user is active, and is revoked alone", async () => {
   await tab.go("access");
   await tab.press("New user");
@@ -241,7 +282,7 @@ test("a button of Access that cannot work says why", async () => {
   }
 });
 
-// This test comes last, because it closes the cluster.
+// Only the last test can follow this one, because it closes the cluster.
 test("an admin of users cannot press what only root may do", async () => {
   await cluster.sql(
     "CREATE USER dan IDENTIFIED BY 'secret' DEFAULT ROLE user_admin",
@@ -255,4 +296,14 @@ test("an admin of users cannot press what only root may do", async () => {
     await isBarred(name, /Only the role root/, dan.page);
   }
   dan.assertQuiet(/status of 401/);
+});
+
+test("the first page tells a user without privileges why no catalog can be created", async () => {
+  cluster.password = "secret";
+  await cluster.sql("CREATE USER ivy IDENTIFIED BY 'secret'");
+  const ivy = await Tab.open(browser, cluster.urls[0]);
+  await ivy.go("lake");
+  await ivy.logIn("ivy", "secret");
+  await isBarred("New catalog", /CREATE EXTERNAL CATALOG/, ivy.page);
+  ivy.assertQuiet(/status of 401/);
 });

@@ -51,6 +51,23 @@ export async function isRefused(tab, verb) {
 }
 
 /**
+ * Returns a function that clicks into a box. Its events say when they happened, so a busy machine
+ * cannot make two single clicks of a double click.
+ * @param {Tab} tab
+ * @param {{x: number, y: number}} box
+ */
+export async function timedClicks(tab, box) {
+  const browser = await tab.page.context().newCDPSession(tab.page);
+  const start = Date.now() / 1000;
+  return async (/** @type {number} */ seconds, /** @type {number} */ clickCount) => {
+    for (const type of /** @type {const} */ (["mousePressed", "mouseReleased"])) {
+      const event = { type, x: box.x + 9, y: box.y + 9, timestamp: start + seconds, clickCount };
+      await browser.send("Input.dispatchMouseEvent", { ...event, button: "left" });
+    }
+  };
+}
+
+/**
  * Takes a picture of the window as it is.
  * @param {Tab} tab
  * @param {string} name

@@ -60,15 +60,18 @@ import { useRef } from "./view.js";
 const LEFT_OUT = "The Iceberg catalog is active, but this build of Quorate has no pages for it.";
 const NOT_LOADED = "The pages for the Iceberg catalog could not be loaded. Load this page again.";
 
-const UNFINISHED =
-  "The upgrade is not finished. This works once an operator has run quorate upgrade.";
-
 /** True while the cluster has the level or the catalog of an earlier release. */
 let isUpgradeWaiting = false;
 
-/** Throws until an upgrade is finished. Call it before you use what the last release lacks. */
-export function checkUpgraded() {
-  if (isUpgradeWaiting) throw new Error(UNFINISHED);
+/**
+ * Throws until an upgrade is finished. Call it before you use what the last release lacks.
+ * @param {string} [promise] says what has to wait, if the place of the message does not
+ */
+export function checkUpgraded(promise = "This works") {
+  if (!isUpgradeWaiting) return;
+  throw new Error(
+    `The upgrade is not finished. ${promise} once an operator has run quorate upgrade.`,
+  );
 }
 
 /**

@@ -17,7 +17,7 @@ import {
   useShared,
   useState,
 } from "../core/view.js";
-import { ask, warnings } from "../parts/ask.js";
+import { ask, spendClick, warnings } from "../parts/ask.js";
 import { button, card, empty, head, notice } from "../parts/basics.js";
 import { coloured } from "../parts/code.js";
 import { resultGrid } from "../parts/grid.js";
@@ -162,9 +162,9 @@ export function Editor({ query, user, offer }) {
     beginning = offer.lake?.editor.begin(carried, AbortSignal.timeout(BEGIN_MS)).catch(() => {});
   }
   const [text, stop, inForce] = [useShared(draft), useShared(running), useShared(carried).in_force];
-  const [history, setHistory] = useState(
-    /** @type {string[]} */ (recall("localStorage", `history.${user}`) ?? []),
-  );
+  // Other tabs change the stored history too.
+  const stored = () => /** @type {string[]} */ (recall("localStorage", `history.${user}`) ?? []);
+  const [history, setHistory] = useState(stored);
   const area = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
   const take = (/** @type {string} */ script) => {
     draft.set(script);
@@ -184,8 +184,9 @@ export function Editor({ query, user, offer }) {
     const script = (draft.value.slice(selectionStart, selectionEnd) || draft.value).trim();
     const all = statements(script);
     if (running.value || all.length === 0) return;
+    spendClick();
     if (!hasSecret(script) && script.length <= SCRIPT_CHARS_MAX) {
-      keep([script, ...history.filter((one) => one !== script)].slice(0, HISTORY_MAX));
+      keep([script, ...stored().filter((one) => one !== script)].slice(0, HISTORY_MAX));
     }
     if (!all.some(destroys)) return runAll(all, offer.lake);
     const statement = () => all.filter(destroys).join(";\n");

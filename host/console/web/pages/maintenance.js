@@ -186,7 +186,7 @@ async function countsOf(signal) {
 
 /** @param {AbortSignal} signal */
 function statusOf(signal) {
-  checkUpgraded();
+  checkUpgraded("This page shows and changes a pause");
   return rows("SELECT Paused FROM quorate.maintenance_status", signal);
 }
 

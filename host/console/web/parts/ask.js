@@ -84,9 +84,11 @@ session.watch(() => session.value || close());
 // half of a double click must not press that.
 let lastClick = /** @type {MouseEvent | undefined} */ (undefined);
 let spentClick = lastClick;
-const spendClick = () => (spentClick = lastClick);
+/** Makes the present click the only one of a double click. */
+export const spendClick = () => (spentClick = lastClick);
 asked.watch(spendClick);
 addEventListener("click", dropSecondClick, { capture: true });
+addEventListener("keydown", dropHeldEnter, { capture: true });
 
 /** @param {MouseEvent} click */
 function dropSecondClick(click) {
@@ -100,6 +102,16 @@ function dropSecondClick(click) {
   if (!isSecond) return;
   click.preventDefault();
   click.stopPropagation();
+}
+
+/**
+ * The keyboard repeats a key that is held, and each repetition of Enter would act again.
+ * @param {KeyboardEvent} press
+ */
+function dropHeldEnter(press) {
+  if (press.key !== "Enter" || !press.repeat) return;
+  press.preventDefault();
+  press.stopPropagation();
 }
 
 /**
@@ -322,7 +334,7 @@ function Question({ action }) {
   const toggle = () => setAccepted(isAccepted ? "" : offer);
   return html`<form class=${kind} onSubmit=${submit}>
     <h2 id="question">${action.title}</h2>
-    ${losses.length > 0 && !plan?.refusal && lossNotice(losses, isAccepted, toggle)}
+    ${losses.length > 0 && !mistake && !plan?.refusal && lossNotice(losses, isAccepted, toggle)}
     ${action.text && html`<p class="muted">${action.text}</p>`}
     ${inputs}
     ${showsPlan && html`<section class="plan" aria-label="Plan">${loaded(planned, (one) => one.view)}</section>`}

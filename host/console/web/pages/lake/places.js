@@ -58,9 +58,11 @@ function welcome(all) {
   const catalog = all.find((one) => one.name !== INTERNAL);
   const [lake, shop] = [catalog?.name ?? "lake", catalog?.databases[0] ?? "shop"];
   const table = `CREATE TABLE ${name(lake, shop, "orders")} (id BIGINT NOT NULL, total DOUBLE)`;
+  const denial =
+    !may("CREATE EXTERNAL CATALOG") && "This needs the privilege CREATE EXTERNAL CATALOG.";
   /** @type {[string, unknown, unknown][]} */
   const steps = [
-    ["Create a catalog", catalog, button("New catalog", newCatalog, "primary")],
+    ["Create a catalog", catalog, button("New catalog", newCatalog, "primary", denial)],
     [
       "Create a database",
       catalog?.databases.length,
@@ -83,7 +85,7 @@ function welcome(all) {
     ([title, , action], at) =>
       html`<li class=${at < next ? "done" : ""}><h3>${title}</h3>${at === next && action}</li>`,
   );
-  const actions = catalog && may("CREATE EXTERNAL CATALOG") && button("New catalog", newCatalog);
+  const actions = catalog && !denial && button("New catalog", newCatalog);
   const note = "There is no table yet, or none on which you have a privilege.";
   return [
     head({ title: "Welcome to Quorate", note, actions }),
