@@ -78,7 +78,7 @@ test("the page of a database's restore leads to all tables that it has dropped",
   await cluster.sql("RESTORE DATABASE lake.marts TO 'bare'");
   await tab.go("changes");
   await tab.row("restore database").getByRole("link").click();
-  await tab.sees("the tables before and after this restore", tab.card("Difference"));
+  await tab.sees("the tables before this restore", tab.card("Difference"));
   await tab.shoot("large-restore");
   await tab.card("Difference").getByRole("link", { name: "Compare" }).click();
   await tab.sees(`${TABLES}`, tab.page.locator('dt:text-is("Dropped") + dd'));

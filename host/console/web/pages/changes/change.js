@@ -106,11 +106,14 @@ function Difference({ change }) {
   const hasRows =
     after?.row.TABLE_TYPE === "BASE TABLE" && OF_ROWS.some((key) => details(change)[key]);
   const show = () => {
-    // The restore of a database changes its tables, which its definition does not show.
+    // The restore of a database changes its tables, which its definition does not show. A large
+    // restore goes on in later catalog versions, so the comparison ends in the present.
     if (inner?.length === 1 && details(change).moment) {
-      const [from, to] = [positionOf(lsn - 1), positionOf(lsn)];
-      const compare = anchor("Compare", link(["changes", "compare"], { catalog, from, to }));
-      return empty([compare, " the tables before and after this restore."]);
+      const address = link(["changes", "compare"], { catalog, from: positionOf(lsn - 1) });
+      return empty([
+        anchor("Compare", address),
+        " the tables before this restore with the present.",
+      ]);
     }
 
     const [old, fresh] = [before, after].map((one) => one?.row.TABLE_ROWS ?? "");
