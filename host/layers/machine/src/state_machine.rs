@@ -107,7 +107,7 @@ pub use module_quota::MODULE_QUOTA;
 use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
 pub use outbox::deliveries::DELIVERY_AGE_US;
-pub use outbox::{DueRequests, OutboxCursor, ReceiverBacklog};
+pub use outbox::{DueRequests, OutboxBacklog, OutboxCursor, ReceiverBacklog};
 pub use place::{
     Active, BESIDE_ENTRY_FUEL_MAX, BESIDE_FUEL_MAX, BESIDE_MAX, ModuleStanding, Place, limits_at,
 };

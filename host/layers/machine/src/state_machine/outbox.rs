@@ -2,12 +2,15 @@
 //! restore. `docs/internals/outboxes.md` has the design, and `wasm::outbox` the rows.
 
 pub(super) mod deliveries;
+mod key_text;
+mod monitoring;
 mod view;
 
 use bytes::Bytes;
 use quorate_wire::codec;
 use quorate_wire::outbound::Answer;
 
+pub use self::monitoring::OutboxBacklog;
 pub use self::view::{DueRequests, OutboxCursor, ReceiverBacklog};
 use super::registry::Registry;
 use super::{jobs, keys, rows};

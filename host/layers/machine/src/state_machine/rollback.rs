@@ -1,6 +1,6 @@
 //! Tells before an activation what it would do to the rows, and whether it could be undone.
 
-use quorate_wire::{Description, Failure, errors};
+use quorate_wire::{Api, Description, Failure, errors};
 
 use super::MachineView;
 use super::breaking::warnings;
@@ -38,6 +38,8 @@ pub struct Plan {
     pub lacks_only_token: bool,
     /// The things that some clients get wrong, and that need no approval.
     pub warnings: Vec<String>,
+    /// The receivers that the version names, and the active version of its module does not.
+    pub new_receivers: Vec<String>,
 }
 
 impl MachineView {
@@ -66,6 +68,10 @@ impl MachineView {
             let approved = ActivationRequest { approval, ..order.clone() };
             registry.check_activation(place, &approved, target, &review).is_ok()
         };
+
+        let previous_api = previous.and_then(|previous| previous.api.as_deref());
+        let [known, needed] = [previous_api, target.api.as_deref()]
+            .map(|api| api.map(Api::receivers).unwrap_or_default());
         Ok(Plan {
             from: active.map(|active| active.module.description().clone()),
             schema: registry.schemas.get(name).copied(),
@@ -77,7 +83,8 @@ impl MachineView {
             changes: review.changes,
             misread_on_rollback: back.summary(Weight::Misread),
             unreadable_on_rollback: back.summary(Weight::Unreadable),
-            warnings: warnings(previous.and_then(|it| it.api.as_deref()), target.api.as_deref()),
+            warnings: warnings(previous_api, target.api.as_deref()),
+            new_receivers: needed.difference(&known).copied().map(str::to_owned).collect(),
             breaks,
             token,
             refusal,

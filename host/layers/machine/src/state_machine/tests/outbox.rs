@@ -2,6 +2,7 @@
 
 mod holds;
 mod hooks;
+mod monitoring;
 mod versions;
 
 use std::sync::Arc;

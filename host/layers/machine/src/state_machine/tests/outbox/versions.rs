@@ -7,7 +7,7 @@ use crate::types::{ActivationRequest, ModuleCommand, Range, View};
 macro_rules! version {
     ($name:ident, $payload:ty) => {
         #[quorate_guest::service]
-        mod $name {
+        pub mod $name {
             use quorate_guest::outbox::{Answer, Outbox, Request};
             use quorate_guest::*;
 
