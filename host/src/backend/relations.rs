@@ -1,6 +1,8 @@
 //! Provides the relations (the tables that SELECT can read) from one view of the state: those of
 //! the active modules and those of the host.
 
+mod outbox;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -42,11 +44,12 @@ const PARKED_JOB_REASON: &str = "it waits because the time has leapt; see `quora
 /// Reads a relation from the state. May block.
 type ReadRelation = fn(&MachineView) -> Result<Rows, Failure>;
 /// The host's own relations that come from the state.
-const STORED: [(&str, ReadRelation); 5] = [
+const STORED: [(&str, ReadRelation); 6] = [
     ("modules", |view| Ok(modules(view))),
     ("module_history", history),
     ("recoveries", recoveries),
     ("jobs", jobs),
+    ("outbox", outbox::rows),
     ("settings", |view| Ok(settings(view))),
 ];
 

@@ -27,7 +27,7 @@ impl Services {
         context.deadline = context.deadline.min(Instant::now() + limit);
         let confirmed = self.barrier.wait(&context).await;
         let asked = self.health.ask_all().await;
-        let mut rows = self.health.frontends_of(&asked);
+        let mut rows = self.health.frontends_of(&asked).await;
 
         // Contact can be lost while the frontends are asked.
         let contact = self.cluster.node().contact().problem();

@@ -105,7 +105,7 @@ impl FrontendServices for LocalServices {
         super::clock::metrics(self.health.cluster())
             + &super::budget::metrics(&self.health)
             + &self.healing_metrics
-            + &super::job_metrics::metrics(&self.health.cluster().machine().view().job_backlogs())
+            + &super::job_metrics::metrics(self.health.cluster())
             + &call_metrics::metrics(&self.health.cluster().machine().call_figures())
             + &self.live_queries.metrics()
             + &super::scrub::metrics(&self.health)

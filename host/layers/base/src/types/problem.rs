@@ -73,6 +73,14 @@ pub enum FrontendProblemKind {
     JobsLate,
     /// A job of a module has failed several times in a row.
     JobFailing,
+    /// No job runs until an operator resumes them after a restore.
+    JobsHeld,
+    /// No request leaves until an operator resumes the outboxes after a restore or recovery.
+    OutboxesHeld,
+    /// A request of a module has waited long for its receiver.
+    RequestsWaiting,
+    /// Its file of receivers lacks something that an active module needs.
+    ReceiverMissing,
     /// A kind of a later release, or a problem without a kind of its own.
     // Serde needs it last.
     #[serde(other)]
@@ -95,6 +103,10 @@ impl FrontendProblemKind {
                 | Self::SlowLink
                 | Self::StoreFailed
                 | Self::JobFailing
+                | Self::JobsHeld
+                | Self::OutboxesHeld
+                | Self::RequestsWaiting
+                | Self::ReceiverMissing
         )
     }
 }

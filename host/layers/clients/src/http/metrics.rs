@@ -11,6 +11,7 @@ mod backups;
 mod modules;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Extension, State};
@@ -34,7 +35,7 @@ const MICROS: f64 = 1e6;
 const QUANTILES: [f64; 5] = [0.75, 0.95, 0.98, 0.99, 0.999];
 
 pub(super) async fn metrics(State(services): Services) -> Response {
-    ([(CONTENT_TYPE, CONTENT)], all(&*services).await).into_response()
+    ([(CONTENT_TYPE, CONTENT)], all(&services).await).into_response()
 }
 
 /// Returns the metrics for the console. Labels can name modules, catalogs, rules and frontends, so
@@ -43,7 +44,7 @@ pub(super) async fn of_user(
     State(services): Services,
     Extension(login): Extension<Login>,
 ) -> Response {
-    let mut text = all(&*services).await;
+    let mut text = all(&services).await;
     let sessions = services.sessions();
     if !sessions.logins().accounts().may(&login.caller, SystemPrivilege::Operate) {
         let active = sessions.backend().active_modules(&login.caller);
@@ -59,9 +60,11 @@ pub(super) async fn of_user(
     ([(CONTENT_TYPE, CONTENT)], text).into_response()
 }
 
-async fn all(services: &dyn FrontendServices) -> String {
-    let config = services.config();
-    let process = tokio::task::spawn_blocking(move || process::measure(&config.meta_dir)).await;
+async fn all(services: &Arc<dyn FrontendServices>) -> String {
+    let frontend = Arc::clone(services);
+    let read = move || frontend.added_metrics() + &process::measure(&frontend.config().meta_dir);
+    let from_disk = tokio::task::spawn_blocking(read).await;
+
     let sessions = services.sessions();
     let facts = Facts {
         frontend: services.status(),
@@ -75,7 +78,7 @@ async fn all(services: &dyn FrontendServices) -> String {
         is_open: sessions.logins().accounts().is_open(),
         audit_dropped: sessions.audit().dropped(),
     };
-    facts.render() + &services.added_metrics() + &process.unwrap_or_default()
+    facts.render() + &from_disk.unwrap_or_default()
 }
 
 /// Returns the metrics of a frontend that still starts.

@@ -155,6 +155,7 @@ pub trait FrontendServices: Send + Sync + 'static {
     fn status(&self) -> FrontendStatus;
 
     /// Returns the metrics that the program around the frontend has added, in Prometheus' format.
+    /// May block.
     fn added_metrics(&self) -> String {
         String::new()
     }

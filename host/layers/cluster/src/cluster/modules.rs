@@ -4,6 +4,7 @@
 pub mod install;
 pub mod jobs;
 pub mod migration;
+pub(super) mod outbox_problems;
 pub mod purge;
 pub mod room;
 pub mod schedule;

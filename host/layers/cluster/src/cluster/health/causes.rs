@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::Health;
 use super::status::Asked;
 use crate::cluster::Cluster;
+use crate::cluster::modules::outbox_problems::receiver_problem;
 use crate::proto::cluster::Cause;
 use crate::state_machine::MachineView;
 use crate::types::{FrontendProblem, FrontendProblemKind as Kind, Lsn, ModuleDigest, NodeId};
@@ -124,6 +125,7 @@ impl Health {
         }
         own.extend(causes.helpers.lock().iter().map(|problem| Kind::ForeignHelper.of(problem)));
         own.extend(causes.restart.lock().values().map(|problem| Kind::CannotRestart.of(problem)));
+        own.extend(receiver_problem(&view, &cluster.environment().receivers));
 
         let id = cluster.identity().node.0;
         let mut all: Vec<_> = own.into_iter().map(|problem| (id, problem)).collect();

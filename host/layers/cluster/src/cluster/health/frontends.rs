@@ -39,16 +39,19 @@ struct ClusterReport<'a> {
     /// Voters of the replicated membership. All frontends have the same voters at the same LSN.
     voters: Vec<NodeId>,
     now_us: i64,
+    /// The problems of outboxes, which the row of the leader shows.
+    outbox_problems: Vec<FrontendProblem>,
 }
 
 impl Health {
     /// Asks all registered frontends for their status and returns one row for each.
     pub async fn frontends(&self) -> Rows {
-        self.frontends_of(&self.ask_all().await)
+        self.frontends_of(&self.ask_all().await).await
     }
 
     /// Returns one row for each frontend that was asked, in the same order.
-    pub fn frontends_of(&self, asked: &[Asked]) -> Rows {
+    pub async fn frontends_of(&self, asked: &[Asked]) -> Rows {
+        let outbox_problems = self.cluster().outbox_problems().await;
         let last_leader = leader(asked);
         let status = |one: &Asked| one.status.as_ref().ok().cloned();
         let leads = asked.iter().find(|one| Some(one.node) == last_leader).and_then(status);
@@ -61,6 +64,7 @@ impl Health {
             heard: self.last_answers(&leads.as_ref().map(heard).unwrap_or_default()),
             voters: self.cluster().machine().view().membership().membership().voter_ids().collect(),
             now_us: self.cluster().clock_us(),
+            outbox_problems,
             asked,
         };
         let rows = asked.iter().map(|one| self.row(one, &report));
@@ -95,6 +99,7 @@ impl Health {
         if leads {
             problems.extend(self.cluster().time_problem());
             problems.extend(self.cluster().job_problems());
+            problems.extend_from_slice(&report.outbox_problems);
         }
         vec![
             text(&frontend.name()),
@@ -247,6 +252,7 @@ mod tests {
             heard: BTreeMap::from([(NodeId(2), Duration::from_secs(60))]),
             voters: vec![NodeId(1), NodeId(2)],
             now_us: 3_600_000_000,
+            outbox_problems: Vec::new(),
         }
     }
 

@@ -59,13 +59,18 @@ impl Cluster {
         if commands.is_empty() { vec![first] } else { commands }
     }
 
-    /// Returns the problems of jobs that are late or keep failing.
+    /// Returns the problems of jobs that are held, late or keep failing.
     pub(in crate::cluster) fn job_problems(&self) -> Vec<FrontendProblem> {
         // The tools of an older release take an unknown kind for a fault of the leader, and would
         // hold up a rolling upgrade.
         let view = self.machine().view();
         if !view.level().has(Feature::JobSeries) {
             return Vec::new();
+        }
+        if view.are_jobs_held() {
+            return vec![FrontendProblemKind::JobsHeld.of(
+                "all jobs are held since a restore. To let them run, use ALTER SYSTEM RESUME JOBS",
+            )];
         }
         view.job_backlogs().into_iter().flat_map(problems_of).collect()
     }
