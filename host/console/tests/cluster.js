@@ -178,9 +178,11 @@ export class Cluster {
   /**
    * Starts one frontend that has no `rest_port`.
    * @param {string} module the file of its first module
+   * @param {(folder: string, port: number) => Promise<unknown>} [fill] writes its data first
    */
-  async startWithoutRest(module) {
+  async startWithoutRest(module, fill) {
     this.port = await freePorts();
+    await fill?.(join(this.folder, "meta"), this.port);
     const ports = ["edit_log", "rpc", "query", "http"].map(
       (name, at) => `${name}_port = ${this.port + at}`,
     );

@@ -9,6 +9,7 @@ import { kindBadge } from "./call.js";
 import { summaryOf } from "./docs.js";
 import { CallCharts, CallFigures, FIGURES } from "./figures.js";
 import { callLink, editorLink, tableLink, tableTitle } from "./names.js";
+import { Outboxes } from "./outboxes.js";
 import { definitionOf } from "./values.js";
 
 /** @import { Description, ModuleTable, ServiceCall } from "../../core/offer.js" */
@@ -75,6 +76,7 @@ function tables(module) {
 export function overview(module) {
   return [
     html`<${CallFigures} module=${module.name} />`,
+    html`<${Outboxes} module=${module.name} />`,
     module.calls.length > 0 ? html`<${Calls} module=${module} />` : statements(module),
     tables(module),
     html`<${CallCharts} module=${module.name} />`,
