@@ -152,6 +152,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateJobsLate",job="fe",module="shop"}', value: 1}
           - {labels: '{alertname="QuorateJobFailing",job="fe",module="mail"}', value: 1}
+  - name: requests wait at the leader, unlike those of a slow receiver or a follower that lags
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_ready{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_is_leader{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_is_leader{job="fe",instance="b"}', values: 0x60}
+      - {series: 'quorate_outbox_age_seconds{job="fe",instance="a",module="shop",receiver="payments"}', values: 0+60x60}
+      - {series: 'quorate_outbox_age_seconds{job="fe",instance="a",module="shop",receiver="mail"}', values: 600x60}
+      - {series: 'quorate_outbox_age_seconds{job="fe",instance="b",module="shop",receiver="mail"}', values: 0+60x60}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateRequestsWait",job="fe",module="shop",receiver="payments"}', value: 1}
   - name: a machine runs out of resources
     interval: 1m
     input_series:

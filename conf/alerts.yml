@@ -181,6 +181,16 @@ groups:
           summary: A job of module {{ $labels.module }} has failed {{ $value }} times in a row
           action: SELECT * FROM quorate.jobs shows its error.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratejobfailing
+      # A frontend that lags still has requests that are finished, so only the leader counts.
+      - alert: QuorateRequestsWait
+        expr: >-
+          max by (cluster, namespace, job, module, receiver) (quorate_outbox_age_seconds
+          and on (cluster, namespace, job, instance) quorate_is_leader == 1) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: Module {{ $labels.module }} has waited {{ $value | humanizeDuration }} for receiver {{ $labels.receiver }}
+          action: SELECT * FROM quorate.outbox shows why.
+          runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoraterequestswait
       - alert: QuorateUpgradeUnfinished
         expr: >-
           count by (cluster, namespace, job)
