@@ -8,7 +8,7 @@ use quorate::wasm::Codegen;
 use quorate_tests::application::Application;
 use quorate_tests::applier::{Applier, request};
 use quorate_tests::typescript::TypeScriptProject;
-use quorate_tests::{Cluster, Ended, binary};
+use quorate_tests::{Cluster, Ended, binary, run_program};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -35,6 +35,28 @@ fn the_tests_of_the_sdk_pass() {
     TypeScriptProject::of_sources(&dir.path().join("probe"), "probe")
         .npm("test")
         .expect(0, &["fail 0"]);
+}
+
+#[test]
+fn the_harness_shows_requests_and_gives_answers_and_webhooks() {
+    let dir = crate::folder();
+    TypeScriptProject::of_sources(&dir.path().join("courier"), "courier")
+        .npm("test")
+        .expect(0, &["pass 5", "fail 0"]);
+}
+
+#[test]
+fn a_service_without_an_outbox_keeps_its_cluster_version() {
+    let dir = crate::folder();
+    let project = TypeScriptProject::new(&dir.path().join("tasks"), "tasks");
+    let template = fs::read_to_string(project.folder.join(SERVICE)).expect("it is written");
+    for (line, needs) in [
+        ("", "cluster version 9,"),
+        ("app.outbox('a', { receiver: 'post', key: t.u8 }, () => {});", "cluster version 10,"),
+    ] {
+        fs::write(project.folder.join(SERVICE), format!("{template}{line}")).expect("it writes");
+        run_program(["module", "inspect", &project.component("1.0.0")]).expect(0, &[needs]);
+    }
 }
 
 #[test]

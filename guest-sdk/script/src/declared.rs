@@ -21,6 +21,8 @@ pub struct DeclaredService {
     pub tables: Vec<DeclaredTable>,
     pub topics: Vec<DeclaredTopic>,
     pub queues: Vec<DeclaredQueue>,
+    pub outboxes: Vec<DeclaredOutbox>,
+    pub hooks: Vec<DeclaredHook>,
     pub conversions: Vec<DeclaredConversion>,
     pub migration: Option<DeclaredMigration>,
     pub check: Option<u32>,
@@ -91,6 +93,24 @@ pub struct DeclaredQueue {
     pub key: DeclaredKey,
     pub payload: u32,
     pub ignores_leaps: bool,
+    pub function: u32,
+}
+
+#[derive(Data)]
+pub struct DeclaredOutbox {
+    pub name: String,
+    pub receiver: String,
+    pub key: DeclaredKey,
+    pub payload: u32,
+    /// With 0, a request leaves at most once.
+    pub repeat_hours: u32,
+    pub function: u32,
+}
+
+#[derive(Data)]
+pub struct DeclaredHook {
+    pub receiver: String,
+    pub headers: Vec<String>,
     pub function: u32,
 }
 

@@ -39,6 +39,7 @@ pub static NATIVES: &[Native] = &[
     (c"publish", 3, throwing!(publish)),
     (c"putJob", 4, throwing!(put_job)),
     (c"deleteJob", 2, throwing!(delete_job)),
+    (c"send", 4, throwing!(send)),
     (c"lsn", 0, |_| Value::of_u64(with_context(|it| it.lsn))),
     (c"schema", 0, |_| Ok(Value::of_number(with_context(|it| it.schema).into()))),
     (c"caller", 0, |_| with_context(|it| caller(&it.caller))),
@@ -108,6 +109,11 @@ fn delete_job(arguments: &[Value]) -> Converted<Value> {
     let queue = item_at(|| &program().queues, &arguments[0]);
     queue.jobs().delete(&mut { ScopeStore::UNTYPED }, &queue.types.key.of_script(&arguments[1])?);
     Ok(Value::UNDEFINED)
+}
+
+fn send(arguments: &[Value]) -> Converted<Value> {
+    let [outbox, key, payload, request] = arguments else { unreachable!() };
+    item_at(|| &program().outboxes, outbox).send(key, payload, request)
 }
 
 fn caller(Caller { id, name, roles }: &Caller) -> Caught<Value> {

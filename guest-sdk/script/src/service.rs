@@ -4,6 +4,7 @@ mod calls;
 pub mod keys;
 mod loading;
 pub mod migrations;
+mod outboxes;
 mod results;
 pub mod scope;
 pub mod tables;
@@ -13,6 +14,7 @@ use std::cell::Cell;
 
 use calls::{ScriptCall, ScriptQueue};
 use migrations::ScriptConversion;
+use outboxes::ScriptOutbox;
 use quorate_guest::service::{
     Declarations, Dispatcher, Invocation, Sources, declare_removal, field, http_failure,
 };
@@ -24,7 +26,7 @@ use quorate_guest::{
 use tables::ScriptTable;
 
 pub use self::loading::declare;
-use crate::declared::DeclaredService;
+use crate::declared::{DeclaredHook, DeclaredService};
 use crate::engine::{Atom, Value};
 use crate::types::Described;
 
@@ -48,6 +50,7 @@ pub struct Program {
     removals: Vec<&'static str>,
     pub tables: Vec<&'static ScriptTable>,
     pub queues: Vec<ScriptQueue>,
+    pub outboxes: Vec<ScriptOutbox>,
     conversions: Vec<ScriptConversion>,
 }
 
@@ -98,7 +101,12 @@ fn declarations() -> Declarations {
         converts_in_steps: !declared.serves.is_empty() && !declared.conversions.is_empty(),
         migrate: declared.migration.as_ref().map(|_| migrations::migrate as _),
         hand_schemas: migrations::hand_schemas,
-        queues: || program().queues.iter().map(ScriptQueue::handler).collect(),
+        queues: || {
+            let jobs = program().queues.iter().map(ScriptQueue::handler);
+            let answers = program().outboxes.iter().map(ScriptOutbox::handler);
+            let webhooks = program().declared.hooks.iter().map(DeclaredHook::handler);
+            jobs.chain(answers).chain(webhooks).collect()
+        },
         run_job: None,
         // A script reaches the store only through its declared tables.
         sources: Sources::default,

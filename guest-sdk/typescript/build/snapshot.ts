@@ -2,8 +2,8 @@
 // then has nothing to parse or to start.
 
 import fs from "node:fs";
-import { Writer, withSections } from "../testing/bytes.ts";
-import { DESCRIPTION_SECTION } from "../testing/description.ts";
+import { Reader, Writer, withSections } from "../testing/bytes.ts";
+import { DESCRIPTION_SECTION, type Description } from "../testing/description.ts";
 import type { Bundle } from "./bundle.ts";
 import { BuildError } from "./error.ts";
 
@@ -13,7 +13,7 @@ const PAGE_BYTES = 64 << 10;
 /** A run of zeros that is longer than this ends a segment of data. */
 const GAP_BYTES = 256;
 
-const SECTION = { custom: 0, memory: 5, data: 11, dataCount: 12 } as const;
+const SECTION = { custom: 0, import: 2, memory: 5, data: 11, dataCount: 12 } as const;
 
 /** The exports of `guest-sdk/script/src/service/loading.rs`. */
 interface Runtime {
@@ -81,6 +81,31 @@ function segmentsOf(memory: Uint8Array): [number, Uint8Array][] {
   return segments;
 }
 
+/**
+ * Returns the runtime without the import of outboxes, which would need a newer cluster. A service
+ * without an outbox never calls it, so an older import of the same type takes its place.
+ */
+function withoutOutboxImport(module: Uint8Array): Uint8Array {
+  const renamed = (id: number, content: Uint8Array): Uint8Array => {
+    if (id !== SECTION.import) return content;
+    const [input, out] = [new Reader(content), new Writer()];
+
+    // The runtime imports only functions, so each kind is followed by the number of a type.
+    const imports = input.list(
+      () => [input.text(), input.text(), input.byte(), input.number()] as const,
+    );
+    out.unsigned(imports.length);
+    for (const [from, name, kind, type] of imports) {
+      if (from.startsWith("quorate:outbox/"))
+        out.text("quorate:machine/accounts@0.1.0").text("may");
+      else out.text(from).text(name);
+      out.byte(kind).unsigned(type);
+    }
+    return out.finish();
+  };
+  return withSections(module, renamed).finish();
+}
+
 /** Returns the module with this memory at its start. Its only other state is the stack pointer. */
 function withMemory(module: Uint8Array, memory: Uint8Array, description: Uint8Array): Uint8Array {
   const segments = segmentsOf(memory);
@@ -117,6 +142,8 @@ export function snapshot({ script, lines }: Bundle): { module: Uint8Array; heapB
     const heapBytes = runtime.quorate_load();
     const memory = new Uint8Array(runtime.memory.buffer).slice();
     const description = resultOf(runtime, runtime.quorate_description());
-    return { module: withMemory(file, memory, description), heapBytes };
+    const { outboxes }: Description = JSON.parse(Buffer.from(description).toString());
+    const code = outboxes?.length ? file : withoutOutboxImport(file);
+    return { module: withMemory(code, memory, description), heapBytes };
   });
 }

@@ -54,6 +54,15 @@ export interface DeclaredService extends Documented {
     ignores_leaps: boolean;
     function: AnyFunction;
   }[];
+  outboxes: {
+    name: string;
+    receiver: string;
+    key: DeclaredKey;
+    payload: Type<unknown>;
+    repeat_hours: number;
+    function: AnyFunction;
+  }[];
+  hooks: { receiver: string; headers: string[]; function: AnyFunction }[];
   conversions: {
     table: number;
     from_schema: number;

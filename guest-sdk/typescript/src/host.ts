@@ -1,7 +1,8 @@
 // The functions of the runtime. It checks each value against its declared type, so they are
-// `unknown` here. A number names a table, an index, a topic or a queue by its position.
+// `unknown` here. A number names a table, index, topic, queue or outbox by its position.
 
 import type { Caller } from "./context.ts";
+import type { ErrorName } from "./failure.ts";
 
 interface Host {
   declare(description: string, functions: unknown[], context: unknown, failure: unknown): void;
@@ -19,6 +20,13 @@ interface Host {
   publish(topic: number, event: unknown, accounts: bigint[] | null): void;
   putJob(queue: number, key: unknown, dueMs: number, payload: unknown): void;
   deleteJob(queue: number, key: unknown): void;
+  /** Returns the name and the message of the failure, if the request is refused. */
+  send(
+    outbox: number,
+    key: unknown,
+    payload: unknown,
+    request: object,
+  ): [ErrorName, string] | undefined;
 
   lsn(): bigint;
   schema(): number;

@@ -6,7 +6,7 @@ const OUTSIDE =
   "each frontend runs the same command, and the outside could answer each differently";
 
 const TIMER = `${WAITING}. Use a job for work that comes later`;
-const NETWORK = `${OUTSIDE}. Publish an event, and let a client do that and call back`;
+const NETWORK = `${OUTSIDE}. Send the request through app.outbox`;
 
 export const ASYNC_REASON = TIMER;
 export const LOCALE_REASON =

@@ -11,6 +11,7 @@ import {
 } from "./declared.ts";
 import { Queue, Topic } from "./events.ts";
 import { type KeyParts, type KeyTuple, namedKey, type TupleKey, tupleKey } from "./keys.ts";
+import { Message } from "./message.ts";
 import {
   checkDistinct,
   checkedLabel,
@@ -19,6 +20,7 @@ import {
   checkedSchema,
   checkOptions,
 } from "./names.ts";
+import { type Answer, answerOf, Outbox, type PlainAnswer, REPEAT_HOURS_MAX } from "./outbox.ts";
 import { type Cursor, Table, type TableOptions } from "./table.ts";
 import { checkedType, type Fields, type Row, structOf, type Type, t } from "./types.ts";
 
@@ -161,6 +163,68 @@ export class Service {
   }
 
   /**
+   * Declares requests to a section of the operator's file of receivers. `run` takes effect once for
+   * each request. If it throws, it runs again later with the same answer.
+   *
+   * A request leaves at most once. With `repeatForHours`, it is repeated after a lost answer and
+   * after the statuses 408, 429 and 5xx. The receiver must honour `Idempotency-Key` for longer.
+   */
+  outbox<const K extends KeyTuple, P = void>(
+    name: string,
+    options: {
+      readonly receiver: string;
+      readonly key: K;
+      readonly payload?: Type<P>;
+      readonly repeatForHours?: number;
+    },
+    run: (key: TupleKey<K>, answer: Answer, payload: P, context: Context) => void,
+  ): Outbox<TupleKey<K>, P> {
+    checkOptions(options, ["receiver", "key", "payload", "repeatForHours"]);
+    checkedFunction(run);
+    const { outboxes } = declared();
+    checkDistinct([...outboxes.map((other) => other.name), name], "outboxes");
+    const count = outboxes.push({
+      name: checkedLabel(name, "an outbox"),
+      receiver: checkedLabel(options.receiver, "a receiver"),
+      key: tupleKey(options.key),
+      payload: checkedType(options.payload ?? t.nothing, "the payload"),
+      repeat_hours: checkedNumber(
+        options.repeatForHours ?? 0,
+        0,
+        REPEAT_HOURS_MAX,
+        "repeatForHours",
+      ),
+      function: (key: TupleKey<K>, answer: PlainAnswer, payload: P, context: Context) =>
+        run(key, answerOf(answer), payload, context),
+    });
+    return new Outbox(count - 1);
+  }
+
+  /**
+   * Declares the function for a receiver's webhooks, which no client can call. The host checks the
+   * signature, and runs each delivery once. If `run` throws, the receiver can repeat the delivery.
+   * `run` sees only the listed `headers`, which most signatures do not cover.
+   */
+  hook<const Name extends string = never>(
+    receiver: string,
+    options: { readonly headers?: readonly Name[] },
+    run: (webhook: Message<Lowercase<Name>>, context: Context) => void,
+  ): void {
+    checkOptions(options, ["headers"]);
+    checkedFunction(run);
+    const { hooks } = declared();
+    const headers = (options.headers ?? []).map((it) => checkedLabel(it, "a header").toLowerCase());
+    checkDistinct([...hooks.map((other) => other.receiver), receiver], "hooks");
+    checkDistinct(headers, "headers");
+    hooks.push({
+      receiver: checkedLabel(receiver, "a receiver"),
+      headers,
+      function: (plain: Message<Lowercase<Name>>, context: Context) =>
+        run(new Message(plain), context),
+    });
+  }
+
+  /**
    * Declares work on the rows of the schemas `from`, which runs after their conversions. The host
    * calls `step` with the cursor that it has returned, until it returns `null`.
    */
@@ -221,6 +285,8 @@ export function service(options: ServiceOptions = {}): Service {
     tables: [],
     topics: [],
     queues: [],
+    outboxes: [],
+    hooks: [],
     conversions: [],
   };
   begin(declaration);

@@ -25,6 +25,9 @@ export interface Description {
   types: DescribedType[];
   calls: { name: string; result: number }[];
   topics: { name: string; event: number }[];
+  /** A build of an earlier release has neither. */
+  outboxes?: { name: string }[];
+  hooks?: { receiver: string; headers: string[] }[];
   tables: {
     name: string;
     role: string;

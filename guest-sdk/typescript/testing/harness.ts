@@ -3,15 +3,23 @@
 
 import { createHash } from "node:crypto";
 import fs from "node:fs";
+import type { Content } from "../src/message.ts";
 import type { Call } from "../src/service.ts";
 import { Reader, Writer } from "./bytes.ts";
 import { withCounter } from "./counting.ts";
 import { columnsOf, type Description, descriptionOf, jsonOf, typedValue } from "./description.ts";
 import { Instance, Refusal, type Surroundings, type User } from "./instance.ts";
+import {
+  type GivenAnswer,
+  NEVER_US,
+  packedAnswer,
+  packedWebhook,
+  WaitingRequest,
+} from "./outbox.ts";
 import { bytesOf, MemoryStore } from "./store.ts";
 import { type Dependencies, type Watch, WatchedQuery } from "./watch.ts";
 
-export type { User, Watch };
+export type { GivenAnswer, User, WaitingRequest, Watch };
 
 const BUILT = new URL("../../target/module.core.wasm", import.meta.url);
 /** The number of jobs or of steps after which a loop counts as endless. */
@@ -228,12 +236,44 @@ export class Harness<Exports = AnyCalls> {
 
       const [key, { dueUs, payload }] = due[0];
       this.now = new Date(Math.max(this.now.getTime(), Number(dueUs / 1000n)));
-      this.#runEntry(HOST, (instance) => {
-        this.#store.setJob(key, undefined);
-        instance.runJob(bytesOf(key), payload);
-      });
+      this.#runJob(key, payload);
     }
     throw new Error(`${STEPS_MAX} jobs have run, and more are due; does a job add itself for now?`);
+  }
+
+  /** Returns the requests that wait for an answer, by outbox and key. Nothing is sent. */
+  requests(): WaitingRequest[] {
+    const waiting = [...this.#store.jobs.values()].filter((job) => job.dueUs === NEVER_US);
+    const requests = waiting.map((job) => new WaitingRequest(job.payload));
+    return requests.sort((one, other) => (one.id < other.id ? -1 : 1));
+  }
+
+  /**
+   * Gives the final answer to one of the `requests`, and runs its handler. If that fails, this
+   * throws, and the answer stays as a job for `advance`.
+   */
+  answer(request: WaitingRequest | undefined, answer: GivenAnswer): void {
+    if (!request || this.#store.jobs.get(request.id)?.dueUs !== NEVER_US) {
+      throw new Error("this request waits for no answer; pass one of requests()");
+    }
+    const payload = packedAnswer(request, answer);
+    this.#store.setJob(request.id, { dueUs: this.#nowUs, payload });
+    this.#runJob(request.id, payload);
+  }
+
+  /** Runs a receiver's hook, as for a new delivery with a valid signature. Throws if it fails. */
+  webhook(receiver: string, webhook: Content): void {
+    const hook = this.#description.hooks?.find((it) => it.receiver === receiver);
+    if (!hook) {
+      const message = `'${receiver}' has no hook; declare one with app.hook`;
+      throw new CallError(404, { error: "NOT_FOUND", code: 1032, message });
+    }
+    const payload = packedWebhook(hook.headers, webhook);
+    if (!payload) {
+      const message = "a webhook may have a body of 256 KiB, and 16 KiB of chosen headers";
+      throw new CallError(413, { error: "TOO_LARGE", code: 1153, message });
+    }
+    this.#runJob(`\xffqueue:hook.${receiver}:`, payload);
   }
 
   /**
@@ -319,6 +359,13 @@ export class Harness<Exports = AnyCalls> {
       cursor = next;
     } while (cursor);
     return pages;
+  }
+
+  #runJob(key: string, payload: Uint8Array): void {
+    this.#runEntry(HOST, (instance) => {
+      this.#store.setJob(key, undefined);
+      instance.runJob(bytesOf(key), payload);
+    });
   }
 
   /** Runs a command or a job at the next LSN. Watched queries see the states before and after. */

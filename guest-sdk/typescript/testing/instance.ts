@@ -3,6 +3,7 @@
 
 import { Reader, Writer } from "./bytes.ts";
 import { FUEL_EXPORT } from "./counting.ts";
+import { NEVER_US, WaitingRequest } from "./outbox.ts";
 import { bytesOf, keyOf, type MemoryStore } from "./store.ts";
 import type { Dependencies } from "./watch.ts";
 
@@ -20,7 +21,12 @@ const LIMITS = {
 /** The prices of `guest-sdk/wire/src/fuel.rs`. Each byte that an import moves costs one unit. */
 const [CALL, SEEK, ROW, WRITE, JOB] = [400, 6000, 600, 4000, 22_000];
 /** The fuel that the functions of an interface cost beyond `CALL`. The store's functions differ. */
-const INTERFACE_FUEL: Record<string, number> = { accounts: SEEK, events: WRITE, jobs: JOB };
+const INTERFACE_FUEL: Record<string, number> = {
+  accounts: SEEK,
+  events: WRITE,
+  jobs: JOB,
+  outbox: 3 * SEEK + 4 * WRITE,
+};
 /** A traced line costs at least as much as this many bytes. */
 const LINE_BYTES = 1 << 10;
 
@@ -376,6 +382,16 @@ export class Instance {
           store.setJob(jobKey(key, length), { dueUs, payload: this.#bytes(payload, payloadBytes) });
         },
         delete: (key: number, length: number) => store.setJob(jobKey(key, length), undefined),
+      },
+      outbox: {
+        send: (start: number, length: number) => {
+          const [stored, keyInUse] = [0, 1];
+          const packed = this.#bytes(start, length);
+          const { id } = new WaitingRequest(packed);
+          if (store.jobs.has(id)) return keyInUse;
+          store.setJob(id, { dueUs: NEVER_US, payload: packed });
+          return stored;
+        },
       },
       trace: {
         line: (_level: number, start: number, length: number) => {

@@ -8,6 +8,7 @@ use quorate_guest::{Data, Failure, trace};
 
 use super::calls::{ScriptCall, ScriptQueue};
 use super::migrations::ScriptConversion;
+use super::outboxes::ScriptOutbox;
 use super::tables::ScriptTable;
 use super::{PROGRAM, Program, program, scope};
 use crate::declared::DeclaredService;
@@ -120,6 +121,7 @@ pub fn declare(arguments: &[Value]) -> Caught<Value> {
         removals: removals.map(|call| call.name.as_str()).collect(),
         tables: declared.tables.iter().map(|table| ScriptTable::new(declared, table)).collect(),
         queues: declared.queues.iter().map(|queue| ScriptQueue::new(declared, queue)).collect(),
+        outboxes: declared.outboxes.iter().map(|it| ScriptOutbox::new(declared, it)).collect(),
         conversions: conversions.map(|it| ScriptConversion::new(declared, it)).collect(),
     }))));
     Ok(Value::UNDEFINED)

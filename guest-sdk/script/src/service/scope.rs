@@ -163,6 +163,11 @@ pub fn may_write() -> bool {
     require("tables", |it| Some(matches!(it.store, Store::Write(_) | Store::Migration(_))))
 }
 
+/// Aborts unless a command or a job runs. An answer and a webhook arrive as jobs.
+pub fn require_command_or_job(what: &str) {
+    require(what, |scope| matches!(scope.store, Store::Write(_)).then_some(()));
+}
+
 /// Aborts unless a migration runs. Elsewhere, nothing would check the types of such a table, and
 /// its writes would pass the indexes by.
 pub fn require_migration() {
