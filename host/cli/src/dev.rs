@@ -81,6 +81,9 @@ pub struct Arguments {
     reset: bool,
     #[arg(long, value_name = "FILE", help = MODULE_HELP)]
     module: Option<PathBuf>,
+    /// File with the services that modules may call; a url can be on loopback
+    #[arg(long, value_name = "FILE")]
+    receivers: Option<PathBuf>,
     /// First port; each frontend uses five consecutive ports (default: 9010, 9020, 9030, 8030 and
     /// 8181 for the first frontend, one higher for each further one)
     #[arg(long)]
@@ -108,6 +111,7 @@ struct Member {
     _reserved: Vec<TcpSocket>,
     observes: bool,
     is_temporary: bool,
+    receivers_file: Option<PathBuf>,
     child: Option<Child>,
 }
 
@@ -243,7 +247,17 @@ impl Member {
         let number = index + 1;
         let dir = arguments.dir.join(format!("fe{number}"));
         let (observes, is_temporary) = (index >= arguments.frontends, arguments.temporary);
-        Ok(Self { number, dir, ports, _reserved: reserved, observes, is_temporary, child: None })
+        let receivers_file = arguments.receivers.as_ref().map(std::path::absolute).transpose()?;
+        Ok(Self {
+            number,
+            dir,
+            ports,
+            _reserved: reserved,
+            observes,
+            is_temporary,
+            receivers_file,
+            child: None,
+        })
     }
 
     fn address(&self) -> String {
@@ -295,6 +309,9 @@ impl Member {
         }
         if self.is_temporary {
             settings.push("ballast_bytes=0".to_owned());
+        }
+        if let Some(file) = &self.receivers_file {
+            settings.push(format!("receivers_file={}", file.display()));
         }
         settings
     }
