@@ -89,6 +89,7 @@ mod module_new;
 mod observers;
 mod old_modules;
 mod operators;
+mod outside_guide;
 mod outsiders;
 mod own_module;
 mod own_rules;
