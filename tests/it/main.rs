@@ -90,6 +90,7 @@ mod observers;
 mod old_modules;
 mod operators;
 mod outbox_status;
+mod outside_guide;
 mod outsiders;
 mod own_module;
 mod own_rules;
