@@ -6,7 +6,7 @@ use quorate_wire::codec;
 use quorate_wire::outbound::{Response, Webhook};
 use sha2::{Digest, Sha256};
 
-use super::ids::ClusterId;
+use super::ids::{ClusterId, ModuleDigest};
 
 /// The maximum number of requests in one claim.
 pub const CLAIM_REQUESTS_MAX: usize = 256;
@@ -57,6 +57,9 @@ pub enum OutboxCommand {
     Deliver {
         /// The name of the module.
         module: String,
+        /// The version of the module. With it, the leader admits the command as one of that module,
+        /// and so refuses it on a full disk. Applying ignores it, because a dry run has another.
+        digest: ModuleDigest,
         /// The receiver whose signature the host has checked.
         receiver: String,
         /// A hash of signed bytes that are the same in each repetition.
@@ -72,7 +75,7 @@ codec!(enum OutboxCommand {
     3 = Resume,
     4 = HoldJobs,
     5 = ResumeJobs,
-    6 = Deliver { module, receiver, delivery, webhook },
+    6 = Deliver { module, digest, receiver, delivery, webhook },
 });
 
 impl OutboxCommand {

@@ -10,7 +10,7 @@ use crate::contract::offers_lake;
 use crate::state_machine::jobs::{self, Job};
 use crate::state_machine::place::{Active, Place};
 use crate::state_machine::registry::Registry;
-use crate::state_machine::work::WorkKind;
+use crate::state_machine::work::{CommandCost, WorkKind};
 use crate::types::timekeeping::Pause;
 use crate::types::{Caller, Feature, JobId, Lsn, Outcome, Range};
 use crate::wasm::{Effects, EntryContext, EntryRun, Fault, JobChange, Overlay};
@@ -95,7 +95,7 @@ impl Host<'_> {
         series: &mut JobSeries,
     ) -> Result<(), Fault> {
         let (lsn, now_us) = (self.context.lsn, self.context.time_us);
-        let error = match self.call_job(active, &job.id.key, &job.payload, series)? {
+        let error = match self.call_job(active, &job.id.key, &job.payload, WorkKind::Job, series)? {
             Ok(()) => return Ok(()),
             Err(Outcome::Refused(failure))
                 if errors::DELETION_PAUSED.is(&failure)
@@ -123,12 +123,13 @@ impl Host<'_> {
     }
 
     /// Calls the module's function `run-job`, and makes its effects. The inner error is the outcome
-    /// of a call that has failed.
+    /// of a call that has failed. `kind` names the quota that pays for the call.
     pub(super) fn call_job(
         &mut self,
         active: &Active,
         key: &[u8],
         payload: &[u8],
+        kind: WorkKind,
         series: &mut JobSeries,
     ) -> Result<Result<(), Outcome>, Fault> {
         let limits = self.registry.limits_of(active);
@@ -149,7 +150,15 @@ impl Host<'_> {
         let bytes = self.overlay.written_bytes() + ended.as_ref().map_or(0, Effects::bytes);
         let (fuel, has_trapped) =
             (fuel - run.fuel_left(), matches!(ended, Err(Outcome::Rejected(_))));
-        self.modules.work.note(active.name(), WorkKind::Job, fuel, bytes, has_trapped);
+        let work = &self.modules.work;
+        if kind == WorkKind::Command {
+            let mut cost = CommandCost::default();
+            cost.add_call(fuel, has_trapped);
+            cost.bytes = bytes + payload.len() as u64;
+            work.note_command(active.place(), Caller::HOST.id, self.context.time_us, cost);
+        } else {
+            work.note(active.name(), kind, fuel, bytes, has_trapped);
+        }
         series.fuel = series.fuel.saturating_add(fuel);
         series.last_run = Some(run);
 

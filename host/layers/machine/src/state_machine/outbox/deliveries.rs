@@ -4,6 +4,7 @@
 
 use bytes::Bytes;
 
+use crate::state_machine::{MachineView, keys};
 use crate::types::{Range, ViewError};
 use crate::wasm::{OutboxRows, Overlay, ReceiverRows};
 
@@ -18,6 +19,22 @@ const EXPIRED_STEP: usize = 4;
 /// The key under which a delivery is remembered.
 pub fn key(rows: &OutboxRows, receiver: &str, delivery: &[u8; 32]) -> Bytes {
     rows.receiver_key(ReceiverRows::Deliveries, receiver, delivery)
+}
+
+impl MachineView {
+    /// Returns whether the hook of a module has taken a delivery. Blocks.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn has_delivery(
+        &self,
+        module: &str,
+        receiver: &str,
+        delivery: &[u8; 32],
+    ) -> Result<bool, ViewError> {
+        let rows = OutboxRows::new(&keys::space(module));
+        Ok(self.store().get(&key(&rows, receiver, delivery))?.is_some())
+    }
 }
 
 /// Remembers a delivery at `now_us`, and forgets some that are too old at `age_us`.

@@ -23,7 +23,8 @@ use super::throttle::Throttle;
 use crate::raft::stages::WriteStages;
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, Lsn, ModuleDigest, Outcome, Rejection,
+    Action, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, HostCommand, Lsn, ModuleDigest, OutboxCommand,
+    Outcome, Rejection,
 };
 
 /// Maximum number of commands of this frontend's clients in flight. Further ones are refused.
@@ -79,9 +80,15 @@ pub(in crate::raft) struct ProposalClass {
 impl ProposalClass {
     /// Returns the class of a group with one command.
     pub fn of(action: &Action, first_attempt: bool) -> Self {
+        let module = match action {
+            Action::Host(HostCommand::Outbox(OutboxCommand::Deliver { digest, .. })) => {
+                Some(*digest)
+            }
+            _ => action.module(),
+        };
         Self {
             first_attempt,
-            module: action.module(),
+            module,
             activates: action.activates(),
             precedes_time: matches!(action, Action::Clock(ClockCommand::Pause { .. })),
             insists: false,

@@ -3,7 +3,7 @@
 use quorate_wire::outbound::Webhook;
 
 use super::*;
-use crate::state_machine::DELIVERY_AGE_US;
+use crate::state_machine::{DELIVERY_AGE_US, WorkKind};
 
 const DISPUTE: &str = r#"{"type": "dispute", "order": 1}"#;
 
@@ -11,7 +11,8 @@ impl Shop {
     pub(super) fn deliver(&mut self, receiver: &str, delivery: u8, body: &str) -> Outcome {
         let webhook = Webhook { headers: Vec::new(), body: body.into() };
         let (module, receiver, delivery) = (NAME.into(), receiver.into(), [delivery; 32]);
-        self.run(OutboxCommand::Deliver { module, receiver, delivery, webhook })
+        let digest = self.view().active().unwrap().digest;
+        self.run(OutboxCommand::Deliver { module, digest, receiver, delivery, webhook })
     }
 }
 
@@ -34,6 +35,19 @@ fn a_delivery_whose_hook_has_failed_runs_when_it_is_repeated() {
     assert_eq!(shop.view().first_job(), None);
     shop.call("buy(1, 500)");
     assert_eq!(affected(&shop.deliver("payments", 1, DISPUTE)), 1);
+}
+
+#[test]
+fn a_delivery_gives_other_modules_company_as_a_command_does_and_is_no_job() {
+    let mut shop = Shop::new();
+    let is_known = |shop: &Shop| shop.view().has_delivery(NAME, "payments", &[1; 32]).unwrap();
+    assert!(!is_known(&shop));
+    assert_eq!(affected(&shop.deliver("payments", 1, "{}")), 1);
+    assert!(is_known(&shop));
+
+    let machine = &shop.cluster.node.machine;
+    assert!(machine.contested_work().has_company("other", shop.view().time_us()));
+    assert_eq!(machine.spent(NAME, WorkKind::Job).total, 0);
 }
 
 #[test]
