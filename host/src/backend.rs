@@ -17,6 +17,7 @@ mod cluster;
 mod configuration;
 mod evaluator;
 mod folders;
+mod hooks;
 mod lifecycle;
 pub(crate) mod live_queries;
 mod membership;
@@ -50,6 +51,7 @@ use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
 use crate::session::{ActiveModule, Application, SESSION_BYTES_FREE, answer_bytes};
 use crate::session::{Answer, Backend, Sessions, Statement, StatementContext, keep_with};
+use crate::session::{IncomingWebhook, Undelivered};
 use crate::types::Caller;
 use crate::wasm::lower_priority;
 
@@ -255,6 +257,14 @@ impl Backend for Services {
         path: &'static str,
     ) -> BoxFuture<'_, Result<bool, Failure>> {
         self.module_has_post_route(context, path).boxed()
+    }
+
+    fn has_hook(&self, module: &str, receiver: &str) -> bool {
+        hooks::find(&self.cluster.machine().view(), module, receiver).is_some()
+    }
+
+    fn deliver(&self, webhook: IncomingWebhook) -> BoxFuture<'_, Result<u64, Undelivered>> {
+        self.deliver_webhook(webhook).boxed()
     }
 
     fn active_modules(&self, caller: &Caller) -> Vec<ActiveModule> {

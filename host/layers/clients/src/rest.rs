@@ -7,13 +7,14 @@
 //! expect.
 //!
 //! The server answers some requests itself: those for tokens ([`oauth`]), the questions of browsers
-//! ([`origins`]), and those for the events, the live queries and the OpenAPI document of a
-//! module for applications.
+//! ([`origins`]), webhooks ([`hooks`]), and those for the events, the live queries and the OpenAPI
+//! document of a module for applications.
 //!
 //! Answers are not compressed: the documents in them are sent from memory without a copy.
 
 mod acting;
 mod body;
+mod hooks;
 mod oauth;
 mod origins;
 
@@ -125,6 +126,10 @@ async fn reply(
     }
     if let Some(preflight) = origin.and_then(|_| origins::preflight(&parts)) {
         return Ok((preflight, None));
+    }
+    if let Some(names) = hooks::names_in(services.sessions(), peer, &parts) {
+        let answer = hooks::answer(services.sessions(), peer, names, &parts, body);
+        return Ok((Box::pin(answer).await, None));
     }
     let logging_in = TimedStage::Login.enter();
     if oauth::asks_for_token(&parts) {

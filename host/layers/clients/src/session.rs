@@ -78,7 +78,9 @@ use std::time::Duration;
 pub(crate) use application::HostRoute;
 pub use application::{ActiveModule, Application, BATCH_CALLS_MAX, BATCH_PATH, types_in};
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
-pub use backend::{Answer, Backend, Consistency, Statement, StatementContext};
+pub use backend::{
+    Answer, Backend, Consistency, IncomingWebhook, Statement, StatementContext, Undelivered,
+};
 pub use backups::{BackupHold, BackupStatus, privileges_to_save};
 use diagnostics::Diagnostics;
 pub use diagnostics::shortened;

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use axum::http::HeaderMap;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use quorate_sql::{AccountStatement, ClusterStatement, KillTarget, ModuleStatement};
@@ -178,6 +179,34 @@ impl Answer {
     }
 }
 
+/// A webhook as it has arrived. Nothing about it is verified.
+pub struct IncomingWebhook {
+    /// The module that the path names.
+    pub module: String,
+    /// The receiver that the path names.
+    pub receiver: String,
+    /// All headers.
+    pub headers: HeaderMap,
+    /// The raw body.
+    pub body: Vec<u8>,
+}
+
+/// The reason why a webhook is not known to have run.
+pub enum Undelivered {
+    /// No receiver of the module has signed it.
+    Unverified,
+    /// It is verified, but no active module of that name has the hook.
+    NoHook,
+    /// It is verified, but the hook or the cluster has failed.
+    Failed(Failure),
+}
+
+impl From<Failure> for Undelivered {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
 /// Executes the statements of sessions on the state of the cluster. The servers for client
 /// protocols reach it through [`FrontendServices`](super::FrontendServices).
 ///
@@ -240,6 +269,17 @@ pub trait Backend: Send + Sync + 'static {
         _path: &'static str,
     ) -> BoxFuture<'_, Result<bool, Failure>> {
         Box::pin(std::future::ready(Ok(false)))
+    }
+
+    /// Returns whether a module has a hook, in the state that this frontend has applied.
+    fn has_hook(&self, _module: &str, _receiver: &str) -> bool {
+        false
+    }
+
+    /// Verifies a webhook, and runs its hook unless that has taken it before. Returns an LSN at
+    /// which it has run.
+    fn deliver(&self, _webhook: IncomingWebhook) -> BoxFuture<'_, Result<u64, Undelivered>> {
+        Box::pin(std::future::ready(Err(Undelivered::Unverified)))
     }
 
     /// Returns the modules that are active in the state that this frontend has applied, the default

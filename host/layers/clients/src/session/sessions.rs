@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::access::{Login, Logins};
 use crate::config::networks::Trusted;
-use crate::incoming::PerUser;
+use crate::incoming::{PerUser, Places};
 use crate::query::Memory;
 use crate::session::http::HttpTally;
 use crate::session::tally::{Counted, Tally};
@@ -104,6 +104,8 @@ pub struct Sessions {
     requests: Arc<RequestTally>,
     pub(super) watch_streams: super::watch::OpenStreams,
     pub(super) user_memory: PerUser<Memory>,
+    /// The webhooks under way. They have no sessions.
+    pub(crate) webhooks: Places,
     draining: AtomicBool,
     last_steps: CancellationToken,
     started: Instant,
@@ -137,6 +139,7 @@ impl Sessions {
             requests: Arc::new(RequestTally::new()),
             watch_streams: super::watch::OpenStreams::default(),
             user_memory: PerUser::default(),
+            webhooks: Places::default(),
             draining: AtomicBool::new(false),
             last_steps: CancellationToken::new(),
             started: Instant::now(),

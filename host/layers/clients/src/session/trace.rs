@@ -20,6 +20,10 @@ pub(crate) use tally::{BOUNDS_US, Durations, Operation, Protocol, of_method, of_
 pub use tally::{NamedRoute, RequestTally};
 use tokio::time::Instant;
 
+/// The operation of a webhook that is not known to be verified. A stranger can make it slow, so it
+/// is never logged.
+pub(crate) const UNVERIFIED_WEBHOOK: &str = "unverified_webhook";
+
 tokio::task_local! {
     static CURRENT: Arc<Trace>;
 }
@@ -161,7 +165,7 @@ impl Drop for Trace {
         course.switch(TimedStage::Other);
         let total = course.spent.iter().sum();
         self.tally.note(course.operation, total);
-        if !self.tally.is_slow(total) {
+        if !self.tally.is_slow(total) || course.operation.name == UNVERIFIED_WEBHOOK {
             return;
         }
         let millis = |time: Duration| time.as_micros() as f64 / 1000.0;
