@@ -57,6 +57,7 @@ mod format2;
 mod frozen;
 mod greedy;
 mod grpc_calls;
+mod hooks;
 mod hot_swap;
 mod identity;
 mod initial_members;

@@ -48,6 +48,7 @@ rest     GET   /                            400  401  401  404
 rest     GET   /v1/config?warehouse=lake    400  401  401  404
 rest     POST  /v1/oauth/tokens             400  400  400  400
 rest     GET   /modules/catalog/openapi.json  400  401  401  404
+rest     POST  /modules/catalog/hooks/payments  400  401  401  404
 rpc      CALL  /grpc.health.v1.Health/Check      -  g0   g0   g0
 rpc      CALL  /quorate.v1.Client/Execute        -  g16  g16  g3
 rpc      CALL  /quorate.v1.Client/Converse       -  g16  g16  g0
