@@ -44,6 +44,7 @@ use crate::cluster::modules::jobs::run_jobs;
 use crate::cluster::modules::migration::migrate;
 use crate::cluster::modules::purge::purge;
 use crate::cluster::modules::schedule::run_schedule;
+use crate::cluster::modules::sender::RequestSender;
 use crate::cluster::upgrade::{announce_release, log_waiting};
 use crate::cluster::{Cluster, Health};
 use crate::session::Sessions;
@@ -112,6 +113,7 @@ impl Tasks {
         tasks.add_loop("waiting", log_waiting(cluster.clone()));
         tasks.add_loop("migration", migrate(cluster.clone()));
         tasks.add_loop("jobs", run_jobs(cluster.clone()));
+        tasks.add_loop("requests", RequestSender::new(cluster.clone()).run());
         tasks.add_loop("purge", purge(cluster.clone()));
         tasks.add_loop("schedule", run_schedule(cluster.clone()));
         if let Some(scrubber) = Scrubber::new(&health, &log, &parts.runtime) {

@@ -195,6 +195,12 @@ pub enum Repair {
     LastingPreVotes,
     /// A leader whose successor does not take over steps down.
     FailedHandoverEnds,
+    /// An answer is gone once its handler has taken effect.
+    SpentAnswers,
+    /// A request that got no answer may have arrived.
+    DoubtedAttempts,
+    /// Each leader gives a request the same idempotency key.
+    LastingKeys,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.

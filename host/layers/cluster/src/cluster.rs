@@ -29,6 +29,7 @@
 //! | [`log_waiting`](upgrade::log_waiting) | logs that a level or the module of this program waits |
 //! | [`migrate`](modules::migration::migrate) | leader: migrates a module's rows, step by step |
 //! | [`run_jobs`](modules::jobs::run_jobs) | leader: runs the active module's jobs when they are due |
+//! | [`RequestSender`](modules::sender::RequestSender) | leader: sends the requests in modules' outboxes |
 //! | [`purge`](modules::purge::purge) | leader: removes the rows of a module that is no longer installed |
 //! | [`run_schedule`](modules::schedule::run_schedule) | leader: activates a module at its scheduled time |
 //!
@@ -68,6 +69,7 @@ pub use kill::KillConnection;
 pub use membership::Operations;
 use membership::dispute::Dispute;
 use membership::initial::Turns;
+use modules::sender::SenderStop;
 use modules::shares::Shares;
 pub use outage::Outage;
 use quorate_wire::{Failure, errors};
@@ -121,6 +123,7 @@ struct Inner {
     dispute: Dispute,
     turns: Turns,
     shares: Shares,
+    sender_stop: SenderStop,
     outage: Outage,
     /// Locked for reading by each installation of a module that runs on this frontend.
     installations: RwLock<()>,
@@ -146,6 +149,7 @@ impl Cluster {
             dispute: Dispute::default(),
             turns: Turns::default(),
             shares: Shares::default(),
+            sender_stop: SenderStop::default(),
             outage: Outage::default(),
             installations: RwLock::default(),
             checked: CancellationToken::new(),

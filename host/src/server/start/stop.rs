@@ -1,4 +1,5 @@
-//! The waits of a frontend that stops: for load balancers, its vote and running statements.
+//! The waits of a frontend that stops: for load balancers, its vote, running statements, and the
+//! answers to the requests of modules.
 
 use std::time::Duration;
 
@@ -52,9 +53,10 @@ impl Frontend {
                 .await;
             sleep(HURRY_TIMEOUT).await;
         };
+        let work = async { tokio::join!(self.clients.served(), self.cluster.stop_sending()) };
         tokio::select! {
-            () = self.clients.served() => {}
-            () = patience => tracing::warn!("aborting statements that still run"),
+            _ = work => {}
+            () = patience => tracing::warn!("aborting statements and requests that still run"),
         }
     }
 }

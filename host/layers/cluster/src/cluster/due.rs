@@ -172,8 +172,8 @@ fn remaining(
     Some((command, Duration::from_micros(at_us.saturating_sub(now_us(cluster, &view)))))
 }
 
-fn now_us(cluster: &Cluster, view: &MachineView) -> u64 {
-    // This is the time that a command would get.
+/// Returns the time that a command would get.
+pub(in crate::cluster) fn now_us(cluster: &Cluster, view: &MachineView) -> u64 {
     cluster.node().clock().checked_us().unwrap_or(0).max(view.time_us())
 }
 

@@ -7,4 +7,5 @@ pub mod migration;
 pub mod purge;
 pub mod room;
 pub mod schedule;
+pub mod sender;
 pub mod shares;

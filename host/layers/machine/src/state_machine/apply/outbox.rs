@@ -9,6 +9,7 @@ use quorate_wire::{Codec, errors};
 
 use super::host::{Halt, Host, outcome, refuse, refuse_with};
 use super::jobs::{JobSeries, advance_first};
+use crate::faults::{Repair, lacks};
 use crate::state_machine::jobs::{self, Job};
 use crate::state_machine::keys;
 use crate::state_machine::outbox::deliveries;
@@ -98,6 +99,9 @@ impl Host<'_> {
 
         let job = self.answer_job(&rows, &stored, answer)?;
         jobs::remove(self.overlay, module, &job.id.key)?;
+        if lacks(Repair::SpentAnswers) {
+            self.keep_job(module, &job)?;
+        }
         match (self.active_named(module), series) {
             (Some(active), Some(series)) => self.run_taken_job(&active, job, series)?,
             (None, Some(_)) => self.keep_job(module, &job)?,
