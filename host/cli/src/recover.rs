@@ -115,6 +115,15 @@ pub(super) fn tell(begun: &StartedGeneration, has_lake: bool) -> Result<(), Exit
         "note: scheduled backups wait until you set backup_location with ADMIN SET FRONTEND \
          CONFIG. Do not do that on a copy for a test"
     });
+    if begun.are_jobs_held {
+        table::print_error("note: no job runs until you run ALTER SYSTEM RESUME JOBS");
+    }
+    if begun.are_outboxes_held {
+        table::print_error(
+            "note: modules send no request to other services until you run ALTER SYSTEM RESUME \
+             OUTBOXES. Do not do that on a copy for a test",
+        );
+    }
     Ok(())
 }
 

@@ -6,8 +6,8 @@ use quorate_wire::{Body, Failure, Reply, Rows, errors};
 use super::{Services, permission};
 use crate::cluster::upgrade::raise_level;
 use crate::session::{Answer, StatementContext};
-use crate::types::Level;
 use crate::types::timekeeping::ClockCommand;
+use crate::types::{HostCommand, Level, OutboxCommand};
 
 impl Services {
     pub(super) async fn run_cluster(
@@ -47,6 +47,13 @@ impl Services {
             ClusterStatement::AbortCommand(abort) => self.run_abort(context, abort).await,
             ClusterStatement::ConfirmClock => self.run_clock(context, ClockCommand::Confirm).await,
             ClusterStatement::ResetClock => self.run_clock(context, ClockCommand::Reset).await,
+            ClusterStatement::ResumeOutboxes => {
+                self.run_outbox(context, OutboxCommand::Resume).await
+            }
+            ClusterStatement::ResumeJobs => {
+                self.run_outbox(context, OutboxCommand::ResumeJobs).await
+            }
+            ClusterStatement::EndRequest(id) => self.run_outbox(context, end_request(&id)?).await,
             ClusterStatement::TakeOverWarehouse(folder) => self.take_over(&context, &folder).await,
             ClusterStatement::CreateImage => {
                 self.cluster.machine().usable()?;
@@ -55,6 +62,16 @@ impl Services {
                 Ok(Answer::new(Reply::done(), lsn.0))
             }
         }
+    }
+
+    async fn run_outbox(
+        &self,
+        context: StatementContext,
+        command: OutboxCommand,
+    ) -> Result<Answer, Failure> {
+        let command = HostCommand::Outbox(command);
+        let lsn = self.cluster.run(&context.caller, command, context.deadline).await?;
+        Ok(Answer::new(Reply::done(), lsn.0))
     }
 
     /// Ends a client connection of another frontend, or only the statement that it runs. Callers
@@ -76,6 +93,17 @@ impl Services {
         let lsn = self.cluster.machine().lsn().0;
         Answer::new(Reply::from(Body::Rows(rows)), lsn)
     }
+}
+
+/// Returns the command for an id, which has the name of a module, a colon and hexadecimal digits.
+fn end_request(id: &str) -> Result<OutboxCommand, Failure> {
+    if let Some((module, digits)) = id.rsplit_once(':')
+        && let Ok(request) = hex::decode(digits)
+    {
+        return Ok(OutboxCommand::End { module: module.to_owned(), request: request.into() });
+    }
+    let message = "that is no id of a request; copy the column Id of SELECT * FROM quorate.outbox";
+    Err(Failure::of(errors::INVALID_ARGUMENT, message))
 }
 
 pub(super) fn refused(message: String) -> Failure {

@@ -83,7 +83,10 @@ pub fn of_cluster(statement: &ClusterStatement) -> &'static [OneOf] {
         ClusterStatement::CreateImage | ClusterStatement::ShowFrontends => &[&[Operate, Node]],
         ClusterStatement::AbortCommand(_)
         | ClusterStatement::ConfirmClock
-        | ClusterStatement::ResetClock => &[&[Operate]],
+        | ClusterStatement::ResetClock
+        | ClusterStatement::ResumeOutboxes
+        | ClusterStatement::ResumeJobs
+        | ClusterStatement::EndRequest(_) => &[&[Operate]],
         ClusterStatement::ShowProc(path) if super::proc::runs_module(path) => &[&[Plugin]],
         // Any user may use the console and the module's port, and commands must find them.
         ClusterStatement::ShowConfig(Some(quorate_sql::ShowFilter::Like(key)))
@@ -158,10 +161,13 @@ mod tests {
 
     #[test]
     fn statements_of_the_host_need_the_privileges_of_starrocks() {
-        let cases: [(&str, &[OneOf]); 13] = [
+        let cases: [(&str, &[OneOf]); 16] = [
             ("ALTER SYSTEM ABORT COMMAND AT LSN 7", &[&[Operate]]),
             ("ALTER SYSTEM CONFIRM CLOCK", &[&[Operate]]),
             ("ALTER SYSTEM RESET CLOCK", &[&[Operate]]),
+            ("ALTER SYSTEM RESUME OUTBOXES", &[&[Operate]]),
+            ("ALTER SYSTEM RESUME JOBS", &[&[Operate]]),
+            ("ALTER SYSTEM END REQUEST 'shop:ff'", &[&[Operate]]),
             ("ALTER SYSTEM ADD FOLLOWER 'h:9010'", &[&[Node]]),
             ("ALTER SYSTEM TRANSFER LEADER TO 'h:9010'", &[&[Node]]),
             ("SHOW FRONTENDS", &[&[Operate, Node]]),

@@ -63,6 +63,12 @@ pub enum ClusterStatement {
     /// `ALTER SYSTEM RESET CLOCK`: the cluster's time is ahead, and goes back to that of the
     /// clocks.
     ResetClock,
+    /// `ALTER SYSTEM RESUME OUTBOXES`: requests of modules leave again after a restore.
+    ResumeOutboxes,
+    /// `ALTER SYSTEM RESUME JOBS`: jobs run again after a restore that has held them.
+    ResumeJobs,
+    /// `ALTER SYSTEM END REQUEST 'id'`: a waiting request of a module gets the answer `Unknown`.
+    EndRequest(String),
     /// `SHOW FRONTENDS`.
     ShowFrontends,
     /// `SHOW PROC 'path'`.

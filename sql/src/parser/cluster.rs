@@ -64,9 +64,18 @@ impl Parser<'_> {
         if self.accept_words(&["RESET", "CLOCK"]) {
             return Ok(ClusterStatement::ResetClock);
         }
+        if self.accept("RESUME") {
+            return Ok(match self.expect_any(&["OUTBOXES", "JOBS"])? {
+                "OUTBOXES" => ClusterStatement::ResumeOutboxes,
+                _ => ClusterStatement::ResumeJobs,
+            });
+        }
+        if self.accept_words(&["END", "REQUEST"]) {
+            return Ok(ClusterStatement::EndRequest(self.string("the id of a request")?));
+        }
         Err(self.expected(
             "ADD, DROP, MODIFY FRONTEND, TRANSFER LEADER, TAKE OVER WAREHOUSE, CREATE IMAGE, SET \
-             LEVEL, ABORT COMMAND, CONFIRM CLOCK or RESET CLOCK",
+             LEVEL, ABORT COMMAND, CONFIRM CLOCK, RESET CLOCK, RESUME or END REQUEST",
         ))
     }
 

@@ -451,6 +451,17 @@ fn the_statements_about_the_clock_take_nothing_else() {
 }
 
 #[test]
+fn the_statements_about_outboxes_name_what_they_resume_or_end() {
+    assert_eq!(cluster("alter system resume outboxes;"), ClusterStatement::ResumeOutboxes);
+    assert_eq!(cluster("ALTER SYSTEM RESUME JOBS"), ClusterStatement::ResumeJobs);
+    let end = ClusterStatement::EndRequest("shop:ff01".into());
+    assert_eq!(cluster("ALTER SYSTEM END REQUEST 'shop:ff01'"), end);
+    for other in ["ALTER SYSTEM RESUME", "ALTER SYSTEM END REQUEST 7"] {
+        assert!(host_statement(other).is_err(), "{other}");
+    }
+}
+
+#[test]
 fn an_abort_names_an_lsn_and_may_end_the_service_of_the_module() {
     use quorate_sql::{AbortStatement, ModuleRemedy};
     let plain = AbortStatement { lsn: 7, remedy: None, force: false };

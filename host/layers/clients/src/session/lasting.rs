@@ -14,6 +14,9 @@ pub fn of_statement(statement: &str) -> Option<String> {
              with an empty meta_dir"
                 .to_owned()
         }
+        HostStatement::Cluster(ClusterStatement::EndRequest(_)) => {
+            "the handler gets the answer Unknown; the receiver may still have acted".to_owned()
+        }
         HostStatement::Cluster(ClusterStatement::SetLevel(level)) => format!(
             "cluster version {level} cannot be lowered, and releases that lack it cannot open this \
              data; the only way back is an earlier backup (docs/operate/upgrade.md)"
@@ -39,6 +42,7 @@ mod tests {
             ("/* old */ alter system drop observer 'a:1'", "cannot return"),
             ("ALTER SYSTEM SET LEVEL 8", "cluster version 8 cannot be lowered"),
             ("ALTER SYSTEM CONFIRM CLOCK", "deleted"),
+            ("ALTER SYSTEM END REQUEST 'shop:ff'", "may still have acted"),
             ("RETIRE MODULE 'kv@1.0.0'", "your own copy"),
             ("PURGE MODULE 'kv'", "for good"),
         ] {

@@ -82,6 +82,10 @@ pub struct StartedGeneration {
     pub kept_digest: Option<StateDigest>,
     /// The names of all users. Some may have been dropped after `kept`.
     pub users: Vec<String>,
+    /// True if no request of a module leaves until an operator resumes the outboxes.
+    pub are_outboxes_held: bool,
+    /// True if no job runs until an operator resumes the jobs.
+    pub are_jobs_held: bool,
 }
 
 /// Begins the generation that follows `from` on a data directory.
@@ -249,6 +253,8 @@ fn found(
         kept,
         kept_digest: view.digest_at(kept)?,
         users: view.accounts().users().values().map(|user| user.name.to_string()).collect(),
+        are_outboxes_held: view.are_outboxes_held(),
+        are_jobs_held: view.are_jobs_held(),
     })
 }
 
