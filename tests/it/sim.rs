@@ -61,6 +61,7 @@ fn a_seed_is_one_history() {
         "--seed=1 --scenario=maintenance",
         "--seed=1 --scenario=crowd",
         "--seed=1 --scenario=beside",
+        "--seed=1 --scenario=shop",
         "--seed=1 --scenario=chained-observers",
     ] {
         let trace = || {
@@ -123,6 +124,29 @@ fn leases_and_rules_hold_while_their_versions_change_beside_the_catalog() {
 #[test]
 fn jobs_that_share_entries_run_once_although_leaders_are_killed() {
     reach(Scenario::Jobs);
+}
+
+#[test]
+fn each_answer_of_a_bad_receiver_is_handled_once_through_kills_cuts_and_swaps() {
+    reach(Scenario::Shop);
+}
+
+#[test]
+fn the_shop_keeps_its_promises_over_many_seeds_and_each_check_finds_its_defect() {
+    let variant = Variant { scenario: Some(Scenario::Shop), mutate: None };
+    assert_reached(&batch(variant, 2).run(1..=SCENARIO_SEEDS, |_| false), &[]);
+
+    for (mutation, violation) in [
+        (Mutation::KeptAnswer, "a handler has not run once"),
+        (Mutation::UndoubtedAttempt, "a request that is not repeatable arrives twice"),
+        (Mutation::ChangingKey, "an effect has two keys"),
+    ] {
+        let is_found = (1..=SCENARIO_SEEDS).any(|seed| {
+            let arguments = Variant { mutate: Some(mutation), ..variant }.arguments(seed);
+            Ended::of(Command::new(SIM[0]).args(&SIM[1..]).args(arguments)).out.contains(violation)
+        });
+        assert!(is_found, "no seed with {mutation:?} has reported that {violation}");
+    }
 }
 
 #[test]

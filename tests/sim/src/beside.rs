@@ -6,6 +6,7 @@
 mod binding;
 pub(super) mod expiries;
 mod leases;
+pub(super) mod purchases;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

@@ -32,6 +32,7 @@ pub(super) struct Context {
     /// Probability that the process ends at the installation of a snapshot, in millionths.
     pub install_crash_rate: AtomicU64,
     pub poison: Mutex<super::poison::Poison>,
+    pub provider: Mutex<super::provider::Provider>,
     now_ms: AtomicU64,
     /// Time by which all wall clocks are ahead of the simulated time, in milliseconds.
     skipped_ms: AtomicU64,
@@ -52,6 +53,7 @@ impl Context {
             warehouse_fault_rate: AtomicU64::new(0),
             install_crash_rate: AtomicU64::new(0),
             poison: Mutex::default(),
+            provider: Mutex::default(),
             now_ms: AtomicU64::new(0),
             skipped_ms: AtomicU64::new(BEGINNING_MS),
             moment: AtomicU64::new(0),

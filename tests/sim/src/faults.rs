@@ -112,7 +112,8 @@ pub(super) fn happen(world: &mut World) {
     }
 }
 
-fn cut_both(world: &World, one: usize, other: usize) {
+/// Cuts the link between two hosts in both directions.
+pub(super) fn cut_both(world: &World, one: usize, other: usize) {
     world.network.cut(one, other);
     world.network.cut(other, one);
 }

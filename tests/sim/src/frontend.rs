@@ -22,6 +22,7 @@ use quorate::cluster::membership::standing::{Expelled, Expulsion};
 use quorate::cluster::{Cluster, Environment, Health, VERSION};
 use quorate::config::{Config, DynamicConfig, Setting};
 use quorate::raft::{ExecutionMode, NodeOptions, Profile, Timing};
+use quorate::receivers::Receivers;
 use quorate::server::DiskSpace;
 use quorate::server::assemble::{Assembly, Decorator, Parts, assemble};
 use quorate::session::{Audit, HttpReply, Session, Sessions};
@@ -44,6 +45,7 @@ use super::initial::{ABSENT_SECONDS, SET_ASIDE};
 use super::network::Network;
 use super::observer::Observer;
 use super::oracle::Oracle;
+use super::provider::{ProviderLink, RECEIVERS};
 use super::warehouse::Warehouse;
 
 /// The answer to a statement, and the LSN of the state that it was read from.
@@ -393,6 +395,8 @@ impl SimulatedHost {
             let words = std::array::from_fn::<_, 4, _>(|_| world.entropy.next().to_le_bytes());
             words.concat().try_into().expect("four words have 32 bytes")
         });
+        environment.receivers = Arc::new(Receivers::of_text(RECEIVERS).expect("the text is right"));
+        environment.transport = Arc::new(ProviderLink(Arc::clone(&self.context)));
         environment.execution_mode = ExecutionMode::Inline;
         environment
     }

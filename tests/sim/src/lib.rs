@@ -9,7 +9,7 @@
 //! | log | the log with its tail, groups, fence file | the device that keeps records |
 //! | state | machine, registry, deduplication, digests, sessions, read barrier | the store below |
 //! | module | kv with the Iceberg catalog, compiled in, in five versions; or kv as WebAssembly | – |
-//! | beside it | lease, compiled in, in three versions | a commit rule in three versions |
+//! | beside it | lease and shop, compiled in, in several versions | a commit rule in three versions |
 //! | documents | the calls of the store, claims, the memory for documents | the store |
 //! | maintenance | the worker with its rule for deleting files | its two queries, and the engines |
 //! | time | tokio's timers | the clock of each host |
@@ -59,6 +59,7 @@ mod oracle;
 mod plan;
 mod poison;
 mod promptness;
+mod provider;
 mod queries;
 pub mod release;
 mod scenario;

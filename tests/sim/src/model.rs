@@ -7,12 +7,13 @@ use bytes::Bytes;
 use kv::{Request, Response};
 use quorate::documents::MemoryDocuments;
 use quorate::types::abort::Abort;
-use quorate::types::{Action, Batch, Command, Lsn, Outcome, RequestId};
+use quorate::types::{Action, Batch, Command, HostCommand, Lsn, ModuleDigest, Outcome, RequestId};
 use quorate_wire::{Codec, Reply};
 
 use super::beside::{Binding, Leases};
 use super::ledger::{Electorate, Ended, Ledger};
 use super::native::CATALOG;
+use super::native::beside::{self, SHOPS};
 use super::tables::Tables;
 
 /// A value of a key (`None`: deleted) and the LSN that wrote it.
@@ -53,6 +54,10 @@ pub(super) enum Expected {
     Stale,
     /// Not predicted, because the command is not a write of the module.
     Unknown,
+}
+
+fn is_shop(digest: ModuleDigest) -> bool {
+    SHOPS.map(beside::digest).contains(&digest)
 }
 
 impl Model {
@@ -113,6 +118,9 @@ impl Model {
                 self.ledger.news.push(self.leases.apply(time_us, &payload, came)?);
                 Expected::Unknown
             }
+            // The shop is compared with its receivers in the end.
+            Action::Module { digest, .. } if is_shop(digest) => Expected::Unknown,
+            Action::Host(HostCommand::Beside { name, .. }) if name == "shop" => Expected::Unknown,
             Action::Module { digest, .. } if self.ledger.active_at(lsn) != Some(digest) => {
                 Expected::Changed(lsn)
             }

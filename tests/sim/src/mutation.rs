@@ -2,6 +2,8 @@
 
 use quorate::faults::{Defect, Repair, set_defect, take_out};
 
+use super::scenario::Scenario;
+
 /// A defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Mutation {
@@ -93,6 +95,12 @@ pub enum Mutation {
     InterruptedPreVote,
     /// A leader whose successor does not take over waits for it for ever.
     EndlessHandover,
+    /// An answer stays as a job after its handler has taken effect.
+    KeptAnswer,
+    /// A request that got no answer counts as one that has never left.
+    UndoubtedAttempt,
+    /// The idempotency key of a request depends on the leader's term.
+    ChangingKey,
 }
 
 impl Mutation {
@@ -117,6 +125,17 @@ impl Mutation {
             Self::UnaskedLeader => Some(Repair::FormerLeadersWait),
             Self::InterruptedPreVote => Some(Repair::LastingPreVotes),
             Self::EndlessHandover => Some(Repair::FailedHandoverEnds),
+            Self::KeptAnswer => Some(Repair::SpentAnswers),
+            Self::UndoubtedAttempt => Some(Repair::DoubtedAttempts),
+            Self::ChangingKey => Some(Repair::LastingKeys),
+            _ => None,
+        }
+    }
+
+    /// Returns the scenario without which the defect cannot show.
+    pub(super) fn scenario(self) -> Option<Scenario> {
+        match self {
+            Self::KeptAnswer | Self::UndoubtedAttempt | Self::ChangingKey => Some(Scenario::Shop),
             _ => None,
         }
     }

@@ -53,6 +53,8 @@ pub enum Scenario {
     Liveness,
     /// Many leases end together, and the leader is killed while their jobs run.
     Jobs,
+    /// A shop sends requests to bad receivers, through kills, cuts, transfers and swaps.
+    Shop,
 }
 
 impl Scenario {
@@ -77,6 +79,7 @@ impl Scenario {
             Self::Poison => &super::poison::EVENTS,
             Self::Beside => &super::beside::EVENTS,
             Self::Jobs => &super::beside::expiries::EVENTS,
+            Self::Shop => &super::beside::purchases::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Branches => &super::branches::EVENTS,
             Self::Checks => &super::checks::EVENTS,
@@ -160,7 +163,7 @@ impl Scenario {
                 think_ms: 0..=100,
                 ..plan
             },
-            Self::Jobs => {
+            Self::Jobs | Self::Shop => {
                 Plan { hosts: plan.hosts, scenario: Some(self), ..Self::ScaleDown.shape(plan) }
             }
             // The faults leave the operator time to add observers.

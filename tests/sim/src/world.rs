@@ -102,7 +102,9 @@ impl World {
     /// Runs a seed from beginning to end and prints the trace. Returns the number of events of each
     /// kind, and the first violated invariant.
     pub fn run(seed: u64, variant: Variant) -> (BTreeMap<&'static str, u64>, Option<String>) {
-        let Variant { mutate: mutation, scenario } = variant;
+        let mutation = variant.mutate;
+        let scenario = variant.scenario.or(mutation.and_then(Mutation::scenario));
+        let variant = Variant { scenario, ..variant };
         Mutation::switch_on(mutation);
         let context = Context::new(seed, mutation);
         let mut plan = Plan::of(seed, &context.dice, mutation);
@@ -169,7 +171,7 @@ impl World {
         if self.plan.has_initial_members {
             return self.live_without_operator();
         }
-        if !self.found() || self.shrinks() || self.expires_leases() {
+        if !self.found() || self.shrinks() || self.expires_leases() || self.sells_orders() {
             return;
         }
         self.open();

@@ -1,5 +1,5 @@
-//! Runs the module `lease` and a commit rule, which are compiled into the simulation. Every host has
-//! all their versions.
+//! Runs the modules `lease` and `shop` and a commit rule, which are compiled into the simulation.
+//! Every host has all their versions.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use quorate::wasm::{
 };
 use quorate_guest::{Machine, Request};
 use quorate_rule::{Change, Operation};
-use quorate_wire::{Description, Failure, Finding, HttpAnswer, Reply, errors};
+use quorate_wire::{Api, Description, Failure, Finding, HttpAnswer, Reply, errors};
 
 use super::{MACHINE, STEP_ROWS, Store, apply, context, evaluate};
 
@@ -20,6 +20,8 @@ use super::{MACHINE, STEP_ROWS, Store, apply, context, evaluate};
 pub const LEASE: &str = "lease@0.1.0";
 pub const LEASE_TWIN: &str = "lease@0.1.1";
 pub const LEASE_SECOND: &str = "lease@0.2.0";
+/// Versions of `shop`, which have the same code.
+pub const SHOPS: [&str; 2] = ["shop@1.0.0", "shop@1.0.1"];
 
 /// The rule that refuses to create or drop any table but that of the setting [`EXCEPT`].
 pub const FIXED: &str = "guard@1.0.0";
@@ -47,6 +49,9 @@ pub fn runtime() -> Runtime {
         .with_native(&file(LEASE), Arc::new(Alone::<Leases<1>>(LEASE, PhantomData)))
         .with_native(&file(LEASE_TWIN), Arc::new(Alone::<Leases<1>>(LEASE_TWIN, PhantomData)))
         .with_native(&file(LEASE_SECOND), Arc::new(Alone::<Leases<2>>(LEASE_SECOND, PhantomData)));
+    let runtime = SHOPS.into_iter().fold(runtime, |runtime, name| {
+        runtime.with_native(&file(name), Arc::new(Alone::<shop::shop::Module>(name, PhantomData)))
+    });
     let with = |runtime: Runtime, name: &'static str| {
         runtime.with_native(&file(name), Arc::new(Rule(name)))
     };
@@ -63,6 +68,10 @@ struct Alone<M>(&'static str, PhantomData<fn() -> M>);
 impl<M: Machine + 'static> Native for Alone<M> {
     fn describe(&self) -> Description {
         Description { version: name_and_version(self.0).1.to_owned(), ..M::describe() }
+    }
+
+    fn api(&self) -> Option<Api> {
+        M::api()
     }
 
     fn evaluate(
