@@ -110,6 +110,7 @@ mod routing;
 mod same_answers;
 mod scrub;
 mod secure_clients;
+mod sending;
 mod service_defaults;
 mod sessions;
 mod settings;

@@ -65,6 +65,8 @@ pub mod modules {
     pub const SEATS_JOURNAL: &str = env!("MODULE_SEATS_1_2_0");
     /// Its version 2.0.0, which changes incompatibly.
     pub const SEATS_2: &str = env!("MODULE_SEATS_2_0_0");
+    /// A service with outboxes and a hook.
+    pub const SHOP: &str = env!("MODULE_SHOP");
     /// The service of the benchmark, which moves money between accounts.
     pub const BANK: &str = env!("MODULE_BANK");
     /// A service with each feature of `#[service]`, version 2.0.0. It has a twin in TypeScript.
