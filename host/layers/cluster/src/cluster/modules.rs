@@ -8,4 +8,5 @@ pub(super) mod outbox_problems;
 pub mod purge;
 pub mod room;
 pub mod schedule;
+pub mod sender;
 pub mod shares;
