@@ -14,6 +14,7 @@ use crate::state_machine::jobs::{self, Job};
 use crate::state_machine::keys;
 use crate::state_machine::outbox::deliveries;
 use crate::state_machine::place::Active;
+use crate::state_machine::work::WorkKind;
 use crate::types::{
     AttemptResult, CLAIM_REQUESTS_MAX, ClaimId, Feature, JobId, OutboxCommand, Outcome, Range,
 };
@@ -37,7 +38,7 @@ impl Host<'_> {
             OutboxCommand::Resume => self.resume_outboxes(),
             OutboxCommand::HoldJobs => Ok(self.set_jobs_held(true)),
             OutboxCommand::ResumeJobs => Ok(self.set_jobs_held(false)),
-            OutboxCommand::Deliver { module, receiver, delivery, webhook } => {
+            OutboxCommand::Deliver { module, receiver, delivery, webhook, .. } => {
                 return self.deliver(&module, (&receiver, &delivery), &webhook, series);
             }
         })
@@ -176,7 +177,8 @@ impl Host<'_> {
         if self.overlay.get(&key)?.is_some() {
             return outcome(Ok(0));
         }
-        if let Err(failed) = self.call_job(active, &hook.job_key(), &webhook.pack(), series)? {
+        let (job_key, payload) = (hook.job_key(), webhook.pack());
+        if let Err(failed) = self.call_job(active, &job_key, &payload, WorkKind::Command, series)? {
             return Ok(failed);
         }
         let now_us = self.context.time_us;
