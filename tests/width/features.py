@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 from subprocess import DEVNULL
+from urllib.request import urlopen
 
 from bench import Bench, Times, checked, seconds_of, steps
 from clients import Arguments, Client, Http
@@ -288,6 +289,36 @@ def _(bench: Bench, via: str) -> Times:
         beside_calls = write_until(calls.done)
         calls.result()
     return beside_jobs, beside_calls
+
+
+@feature(f"outbox: each of up to {JOBS_MAX:,} requests", "Python", peer="a job")
+def _(bench: Bench, via: str) -> Times:
+    client, count = bench.client(via), min(bench.rows, JOBS_MAX)
+    before, start = client.time("call", "tally", {})[1], time.perf_counter()
+    for ids in steps(count):
+        client.time("call", "ping", {"low": ids.start, "high": ids.stop})
+    until(lambda: jobs_run(client) >= before["runs"] + count)
+    tally = [(before["runs"] + count, before["total"] + count)]
+    ours = checked((time.perf_counter() - start, client.time("call", "tally", {})[1]), tally)
+
+    due = flood_with_jobs(client, count)
+    until(lambda: jobs_run(client) >= before["runs"] + 2 * count)
+    return ours / count, (time.time() - due) / count
+
+
+@feature("outbox: from an answer until its request", "HTTP", peer="a write")
+def _(bench: Bench, via: str) -> Times:
+    client = bench.client(via)
+
+    def delay() -> float:
+        runs, id = jobs_run(client), next(bench.ids)
+        client.time("call", "ping", {"low": id, "high": id + 1})
+        answered = time.time()
+        until(lambda: jobs_run(client) > runs)
+        with urlopen(bench.cluster.receiver_url) as arrival:
+            return float(arrival.read()) - answered
+
+    return bench.sample(delay), bench.sample(lambda: client.time("call", "put", *bench.notes(1))[0])
 
 
 @feature("events: 1,000 of a command", *SHIPPED)

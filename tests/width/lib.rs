@@ -1,6 +1,7 @@
 //! The service of the benchmark of width. `service.ts` is its twin, and `services.py` derives the
 //! later versions of both.
 
+use quorate_guest::outbox::{Answer, Outbox, Request};
 use quorate_guest::*;
 
 const SHOP_COUNT: u32 = 1000;
@@ -48,6 +49,7 @@ mod width {
     const NOTES: Table<u32, String> = Table::new(4);
     const TALLY: Table<u8, Tally> = Table::new(5);
     const TIMERS: JobQueue<u32, u32> = JobQueue::new("timers");
+    const PINGS: Outbox<u32, ()> = Outbox::new("pings", "sink");
     const TICKS: LiveTopic<u32> = LiveTopic::new("ticks");
 
     #[command]
@@ -112,9 +114,23 @@ mod width {
 
     #[job(TIMERS)]
     fn ring(_: &Context, store: &mut dyn WriteStore, _: u32, amount: u32) -> Result<(), Failure> {
+        count(store, amount);
+        Ok(())
+    }
+
+    fn count(store: &mut dyn WriteStore, amount: u32) {
         let Tally { runs, total } = TALLY.get(store, &0).unwrap_or_default();
         TALLY.put(store, &0, &Tally { runs: runs + 1, total: total + amount });
-        Ok(())
+    }
+
+    #[command]
+    fn ping(store: &mut dyn WriteStore, low: u32, high: u32) -> Result<(), Failure> {
+        (low..high).try_for_each(|id| PINGS.send(store, &id, &(), Request::post("/ping")))
+    }
+
+    #[answer(PINGS)]
+    fn pinged(store: &mut dyn WriteStore, _: u32, _: (), answer: Answer) {
+        count(store, matches!(answer, Answer::Status(200, _)).into());
     }
 
     #[query]

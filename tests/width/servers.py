@@ -9,11 +9,12 @@ from pathlib import Path
 from subprocess import DEVNULL
 
 import clients
-from processes import START_SECONDS_MAX, free_ports, run, running, tool, until
+from processes import HERE, START_SECONDS_MAX, free_ports, run, running, tool, until
 
 #: The ports of a frontend, in the order in which `quorate dev --base-port` assigns them.
 PORTS = ("edit_log_port", "rpc_port", "query_port", "http_port", "rest_port")
 FRONTENDS = 3
+RECEIVERS = "[sink]\nurl = {url}\nmodules = width\nmax_requests = 256\n"
 SCHEMA = """
     CREATE SCHEMA width;
     CREATE TABLE orders (id int PRIMARY KEY, owner bigint, shop int, cents int, note text);
@@ -38,7 +39,11 @@ class Cluster:
 
     def __init__(self, stack: ExitStack, program: Path, module: Path, base_port: int) -> None:
         self.program, self.module, self.base_port = program, module, base_port
-        self.folder = temporary(stack)
+        self.folder, self.receivers = temporary(stack), temporary(stack) / "receivers.conf"
+        receiver = stack.enter_context(running(tool("node"), HERE / "receiver.js"))
+        assert receiver.stdout
+        self.receiver_url = f"http://127.0.0.1:{int(receiver.stdout.readline())}"
+        self.receivers.write_text(RECEIVERS.format(url=self.receiver_url))
         self.stack = stack.enter_context(ExitStack())
         self.endpoints = ("--endpoints", f"127.0.0.1:{self.ports(0)['rpc_port']}")
         self.restart()
@@ -56,6 +61,8 @@ class Cluster:
             self.folder,
             "--base-port",
             self.base_port,
+            "--receivers",
+            self.receivers,
             "--json",
             "--stop-with-stdin",
         ]

@@ -27,10 +27,15 @@ const ticks = app.topic("ticks", t.u32);
 
 const tally = () => tallies.get(0) ?? { runs: 0, total: 0 };
 
-const timers = app.queue("timers", { key: t.u32, payload: t.u32 }, (_, amount) => {
+function count(amount: number) {
   const { runs, total } = tally();
   tallies.put(0, { runs: runs + 1, total: total + amount });
-});
+}
+
+const timers = app.queue("timers", { key: t.u32, payload: t.u32 }, (_, amount) => count(amount));
+const pings = app.outbox("pings", { receiver: "sink", key: t.u32 }, (_, answer) =>
+  count(answer.ok ? 1 : 0),
+);
 
 app.command("fill", { args: range, result: t.u32 }, ({ low, high }) => {
   for (let id = low; id < high; id++) {
@@ -77,6 +82,10 @@ app.query(
 
 app.command("schedule", { args: { ...range, due_ms: t.u64 } }, ({ low, high, due_ms }) => {
   for (let id = low; id < high; id++) timers.put(id, Number(due_ms), id);
+});
+
+app.command("ping", { args: range }, ({ low, high }) => {
+  for (let id = low; id < high; id++) pings.send(id, { path: "/ping" });
 });
 
 app.query("tally", { args: {}, result: Tally }, tally);
