@@ -165,7 +165,10 @@ pub fn take(overlay: &mut Overlay, module: &str, id: &JobId) -> Result<Option<Jo
     let key = keys::job(module, id);
     let Some(row) = overlay.get(&key)? else { return Ok(None) };
     let job = rows::unpack(&key, &row)?;
-    remove(overlay, module, &id.key)?;
+
+    // Only a parked job can have lost its key to another, so the row of the key needs no reading.
+    overlay.delete(key);
+    overlay.delete(keys::job_by_key(module, &id.key));
     Ok(Some(job))
 }
 

@@ -11,12 +11,14 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use bytes::Bytes;
 
 use super::portion;
-use crate::types::{Pairs, Range, Scan};
+use crate::types::{Pairs, Range, Scan, ViewError};
 
 /// Maximum size of the ranges, in bytes. When there are more, all are forgotten.
 const BYTES_MAX: usize = 4 << 20;
 /// Maximum size of the rows of one range, in bytes. The pages of long scans are not remembered.
 const RANGE_BYTES_MAX: usize = 16 << 10;
+/// Maximum number of rows that a scan reads ahead. Together they cost about as much as one search.
+const READ_AHEAD_ROWS_MAX: usize = 32;
 /// Estimate of the bytes that a range or a row takes up beside its keys and its value.
 const FIXED_BYTES: usize = 120;
 
@@ -47,7 +49,7 @@ pub(super) struct Sample {
 impl Sample {
     /// Notes the next row of the scan.
     pub fn push(&mut self, row: &(Bytes, Bytes)) {
-        self.bytes += FIXED_BYTES + row.0.len() + row.1.len();
+        self.bytes += bytes_of(row);
         if self.is_small() {
             self.rows.push(row.clone());
         }
@@ -56,9 +58,38 @@ impl Sample {
     pub fn is_small(&self) -> bool {
         self.bytes <= RANGE_BYTES_MAX
     }
+
+    /// Notes some rows after those of the scan. Returns whether they were the last of its range.
+    pub fn read_ahead(
+        &mut self,
+        mut rest: impl Iterator<Item = Result<(Bytes, Bytes), ViewError>>,
+    ) -> Result<bool, ViewError> {
+        for _ in 0..READ_AHEAD_ROWS_MAX {
+            let Some(row) = rest.next().transpose()? else { return Ok(true) };
+            if self.bytes + bytes_of(&row) > RANGE_BYTES_MAX {
+                break;
+            }
+            self.push(&row);
+        }
+        Ok(false)
+    }
+}
+
+fn bytes_of((key, value): &(Bytes, Bytes)) -> usize {
+    FIXED_BYTES + key.len() + value.len()
 }
 
 impl KnownRanges {
+    /// Returns the value that a key had after `commit`, if a known range covers the key.
+    pub fn get(&self, key: &[u8], commit: u64) -> Option<Option<Bytes>> {
+        let (_, known) = self.ranges.range::<[u8], _>((Unbounded, Included(key))).next_back()?;
+        if known.since > commit || key >= &known.high[..] {
+            return None;
+        }
+        let position = known.rows.binary_search_by(|row| row.0[..].cmp(key));
+        Some(position.ok().map(|at| known.rows[at].1.clone()))
+    }
+
     /// Returns the result that a scan had after `commit`, if the known rows suffice for it.
     pub fn scan(
         &self,
@@ -188,6 +219,10 @@ mod tests {
             let Some(found) = asked.in_memory(known) else { continue };
             assert_eq!(found, asked.in_database(state).0, "{asked:?} in {state:b}");
         }
+        for key in 0..KEYS {
+            let Some(found) = known.get(&[key], 0) else { continue };
+            assert_eq!(found.is_some(), state >> key & 1 == 1, "{key} in {state:b}");
+        }
         assert_eq!(known.bytes, known.ranges.values().map(|one| one.bytes).sum::<usize>());
     }
 
@@ -225,5 +260,18 @@ mod tests {
             known.add(&range, Sample::default(), true, 0);
         }
         assert_eq!(known.ranges.len(), 1);
+    }
+
+    #[test]
+    fn a_sample_reads_ahead_to_the_end_of_its_range_or_to_its_limits() {
+        let read = |count: usize, bytes: usize| {
+            let row = |key: usize| Ok((vec![key as u8].into(), vec![0; bytes].into()));
+            let mut sample = Sample::default();
+            let is_done = sample.read_ahead((0..count).map(row)).expect("no row fails");
+            (sample.rows.len(), is_done, sample.is_small())
+        };
+        assert_eq!(read(3, 1), (3, true, true));
+        assert_eq!(read(99, 1), (READ_AHEAD_ROWS_MAX, false, true));
+        assert_eq!(read(3, RANGE_BYTES_MAX / 2), (1, false, true));
     }
 }

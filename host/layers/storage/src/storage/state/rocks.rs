@@ -434,7 +434,7 @@ impl View for RocksView {
             rows.seek_to_first()
         }
         let mut is_first = true;
-        let pairs = std::iter::from_fn(|| {
+        let mut pairs = std::iter::from_fn(|| {
             if !std::mem::take(&mut is_first) {
                 if range.reverse { rows.prev() } else { rows.next() }
             }
@@ -444,9 +444,15 @@ impl View for RocksView {
             Some(self.value(key, record).map(|value| (Bytes::copy_from_slice(key), value)))
         });
         let mut sample = Sample::default();
-        let pairs = pairs.inspect(|pair| pair.iter().for_each(|pair| sample.push(pair)));
-        let scan = portion(pairs, rows_max, bytes_max)?;
-        self.rows.add_scan(&range, sample, scan.done, self.commit);
+        let noted = pairs.by_ref().inspect(|pair| pair.iter().for_each(|pair| sample.push(pair)));
+        let scan = portion(noted, rows_max, bytes_max)?;
+
+        // A scan that begins among known rows probably takes a queue apart, one row at a time.
+        let mut is_done = scan.done;
+        if !is_done && !range.reverse && self.rows.is_in_range(range.low, self.commit) {
+            is_done = sample.is_small() && sample.read_ahead(pairs)?;
+        }
+        self.rows.add_scan(&range, sample, is_done, self.commit);
         Ok(scan)
     }
 }

@@ -137,9 +137,10 @@ impl RowCache {
 
     /// Returns the value that a key had after `commit`, if it is remembered.
     pub fn get(&self, key: &[u8], commit: u64) -> Option<Option<Bytes>> {
-        let part = self.part(key);
-        let row = part.rows.get(key).filter(|row| row.since <= commit)?;
-        Some(row.value.as_ref().map(CompactBytes::to_bytes))
+        if let Some(row) = self.part(key).rows.get(key).filter(|row| row.since <= commit) {
+            return Some(row.value.as_ref().map(CompactBytes::to_bytes));
+        }
+        self.ranges.lock().get(key, commit)
     }
 
     /// Remembers the value that a key had after `commit`, unless a later commit has begun.
@@ -164,6 +165,11 @@ impl RowCache {
         commit: u64,
     ) -> Option<Scan> {
         self.ranges.lock().scan(range, rows_max, bytes_max, commit)
+    }
+
+    /// Returns whether a remembered range covers a key after `commit`.
+    pub fn is_in_range(&self, key: &[u8], commit: u64) -> bool {
+        self.ranges.lock().get(key, commit).is_some()
     }
 
     /// Remembers the rows that a scan has read after `commit`, unless a later commit has begun.
