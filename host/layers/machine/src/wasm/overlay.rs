@@ -325,6 +325,10 @@ impl<'a> Merge<'a> {
         if self.head.is_none() {
             self.head = self.base.as_mut().and_then(Iterator::next).transpose()?;
         }
+        if self.layers.is_empty() {
+            return Ok(self.head.take().map(|(key, value)| Row::Pair(key, value)));
+        }
+
         let heads = self.layers.iter().map(|cursor| cursor.head.0);
         let heads = heads.chain(self.head.as_ref().map(|(key, _)| key));
         let next = if self.reverse { heads.max() } else { heads.min() };
