@@ -243,7 +243,9 @@ impl<M: Machine> Harness<M> {
         self.lsn += 1;
         let (context, command_bytes) = match &work {
             Work::Command(command) => (self.context(), command.len()),
-            Work::Job(_) | Work::Given(_) => (Context { caller: Caller::HOST, ..self.context() }, 0),
+            Work::Job(_) | Work::Given(_) => {
+                (Context { caller: Caller::HOST, ..self.context() }, 0)
+            }
         };
         // Keeps what the test has written directly to the store.
         self.store.savepoint();

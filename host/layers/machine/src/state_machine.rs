@@ -166,12 +166,14 @@ struct Shared {
 }
 
 /// The state at one LSN and the tables read from it.
+#[derive(Clone)]
 struct Published {
     view: Arc<dyn View>,
     registry: Arc<Registry>,
     position: Position,
     /// True if the changes of the last entry were recorded for the change feed.
     recorded: bool,
+    last_events: Arc<changes::LastEvents>,
 }
 
 /// The last applied entry, with the membership and the state digest after it.
@@ -474,7 +476,7 @@ impl Published {
         let registry = Arc::new(Registry::load(&*view, modules, wait)?);
         let (position, requests) = (Position::load(&*view)?, Requests::load(&*view)?);
         let recorded = changes::is_recorded(&*view, &position)?;
-        Ok((Self { view, registry, position, recorded }, requests))
+        Ok((Self { view, registry, position, recorded, last_events: Arc::default() }, requests))
     }
 }
 

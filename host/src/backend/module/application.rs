@@ -93,9 +93,9 @@ pub(super) fn add_command_position(
     if active.module.api().is_none_or(|api| api.topics.is_empty()) {
         return;
     }
-    let index = index(reply).unwrap_or(0);
+    let position = view.position_after_command(lsn, || index(reply).unwrap_or(0));
     if let Body::Http(http) = &mut reply.body {
-        set_position(http, view.position_after_command(lsn, index));
+        set_position(http, position);
     }
 }
 

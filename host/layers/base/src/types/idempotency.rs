@@ -83,6 +83,11 @@ impl CallOrder {
 }
 
 impl IdempotencyKey {
+    /// Returns whether the command comes after another one in a shared request.
+    pub fn follows_another(&self) -> bool {
+        self.order.as_ref().is_some_and(|order| order.role == OrderRole::Follows)
+    }
+
     /// Returns the client and the number of a key such as `f81d4fae.17`. Each number has one
     /// spelling, so that two keys never share an answer.
     pub fn client_and_number(&self) -> Option<(&str, u64)> {

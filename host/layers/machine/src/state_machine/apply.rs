@@ -316,7 +316,9 @@ impl Applier {
                 self.machine.shared.digest_barriers.note(first, newest);
             }
             let recorded = recorder.recorded;
-            self.machine.publish(Published { view, registry, position, recorded }, written);
+            let published =
+                Published { view, registry, position, recorded, last_events: Arc::default() };
+            self.machine.publish(published, written);
         }
         self.requests = Some(requests);
         Ok(replies)

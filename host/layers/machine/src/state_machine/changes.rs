@@ -25,6 +25,7 @@ pub use capture::{BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX};
 pub(super) use describe::{
     CommandDescription, describe_clock, describe_command, membership as describe_membership,
 };
+pub(super) use live::LastEvents;
 pub use live::RecordedEvent;
 use quorate_wire::api::Audience;
 use quorate_wire::{Codec, DecodeError, Reader, Writer, codec, versioned};

@@ -29,8 +29,7 @@ impl Machine {
         let published = self.shared.published.load_full();
         let view = self.shared.state.view();
         if Position::load(&*view).is_ok_and(|position| position == published.position) {
-            let renewed =
-                Published { view, registry: Arc::clone(&published.registry), ..*published };
+            let renewed = Published { view, ..Published::clone(&published) };
             self.shared.published.compare_and_swap(&published, Arc::new(renewed));
         }
     }

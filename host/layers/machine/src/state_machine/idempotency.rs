@@ -15,7 +15,7 @@ use quorate_wire::{Codec, Failure, errors, versioned};
 
 use super::{MachineView, keys, rows};
 use crate::types::timekeeping::Timekeeping;
-use crate::types::{IdempotencyKey, Level, Lsn, OrderRole, Outcome, Range, Rejection, ViewError};
+use crate::types::{IdempotencyKey, Level, Lsn, Outcome, Range, Rejection, ViewError};
 use crate::wasm::{EntryContext, Overlay};
 
 // These limits change outcomes, so they belong to level 7.
@@ -86,7 +86,12 @@ struct Layout(Bytes);
 
 impl Layout {
     fn key(&self, kind: u8, parts: &[&[u8]]) -> Bytes {
-        [&self.0[..], &[kind], &parts.concat()].concat().into()
+        let parts_bytes: usize = parts.iter().map(|part| part.len()).sum();
+        let mut key = Vec::with_capacity(self.0.len() + 1 + parts_bytes);
+        key.extend_from_slice(&self.0);
+        key.push(kind);
+        parts.iter().for_each(|part| key.extend_from_slice(part));
+        key.into()
     }
 
     fn answer(&self, user: u64, key: &str) -> Bytes {
@@ -224,8 +229,7 @@ impl<'a> KeptAnswers<'a> {
 
         // The search for old rows costs more than the rest of a key. Keys with a floor leave none
         // behind, so one search serves all that share a request.
-        let follows = key.order.as_ref().is_some_and(|order| order.role == OrderRole::Follows);
-        if !follows || key.floor.is_none() {
+        if !key.follows_another() || key.floor.is_none() {
             for _ in 0..EXPIRED_STEP {
                 match self.oldest(&self.layout.key(BY_AGE, &[]))? {
                     Some(old) if dated_us(&old) + AGE_US <= clock.age_us(now_us) => {

@@ -75,6 +75,10 @@ impl MachineView {
         &*self.published.view
     }
 
+    pub(super) fn last_events(&self) -> &super::changes::LastEvents {
+        &self.published.last_events
+    }
+
     pub(super) fn position(&self) -> &Position {
         &self.published.position
     }

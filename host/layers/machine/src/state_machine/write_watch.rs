@@ -109,6 +109,6 @@ impl Published {
     /// Returns the same state, with a view that tells `recorder` of each read.
     pub(super) fn recording(&self, recorder: Arc<ReadRecorder>) -> Self {
         let view = Arc::new(RecordingView { view: Arc::clone(&self.view), recorder });
-        Self { view, registry: Arc::clone(&self.registry), ..*self }
+        Self { view, ..self.clone() }
     }
 }

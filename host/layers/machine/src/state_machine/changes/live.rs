@@ -3,7 +3,10 @@
 //! An event is live if the version that emitted it had declared its topic. The record says so, and
 //! hence a later version cannot make the private events of an earlier one public.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
+use parking_lot::Mutex;
 use quorate_wire::api::Audience;
 
 use super::{ChangeBody, ChangeCursor, ChangesError};
@@ -23,6 +26,17 @@ pub struct RecordedEvent {
     pub json: Bytes,
 }
 
+/// The place of a live event in its entry.
+struct EventPlace {
+    /// The index of the command that has emitted it.
+    command: u32,
+    ordinal: u32,
+}
+
+/// The events of the entry that was asked for last. Each of its commands needs them for its answer.
+#[derive(Default)]
+pub(in crate::state_machine) struct LastEvents(Mutex<Option<(Lsn, Arc<[EventPlace]>)>>);
+
 impl MachineView {
     /// Returns the LSN since which an active module has its rows, or a later one if the history is
     /// cut. Earlier events may be those of a purged module with the same name. Blocks.
@@ -38,19 +52,38 @@ impl MachineView {
 
     /// Returns the position after the command at `index` in the entry `lsn`. If this view lacks the
     /// changes of the entry, returns the position before the entry, which skips no event. Blocks.
-    pub fn position_after_command(&self, lsn: Lsn, index: u32) -> EventPosition {
+    pub fn position_after_command(&self, lsn: Lsn, index: impl FnOnce() -> u32) -> EventPosition {
         let history = self.cluster().unwrap_or_default();
         let before = EventPosition::after_entry(history, Lsn(lsn.0.saturating_sub(1)));
-        let mut cursor = ChangeCursor::at(lsn);
-        while cursor.complete() < Some(lsn) {
-            let read = self.parts(&mut cursor, 1, usize::MAX).unwrap_or_default();
-            let Some((part, events)) = read.first() else { return before };
-            if let Some((at, _)) = events.iter().find(|(at, _)| part.changes[*at].index > index) {
-                let last = (part.ordinal + *at as u32).checked_sub(1);
-                return last.map_or(before, |last| EventPosition::after_change(history, lsn, last));
-            }
+        let Some(events) = self.events_of_entry(lsn) else { return before };
+
+        let index = if events.is_empty() { 0 } else { index() };
+        match events.iter().find(|event| event.command > index) {
+            Some(EventPlace { ordinal: 0, .. }) => before,
+            Some(next) => EventPosition::after_change(history, lsn, next.ordinal - 1),
+            None => EventPosition::after_entry(history, lsn),
         }
-        EventPosition::after_entry(history, lsn)
+    }
+
+    /// Returns the places of the live events in an entry, if this view has its changes.
+    fn events_of_entry(&self, lsn: Lsn) -> Option<Arc<[EventPlace]>> {
+        if let Some((known, events)) = &*self.last_events().0.lock()
+            && *known == lsn
+        {
+            return Some(Arc::clone(events));
+        }
+
+        let (mut cursor, mut places) = (ChangeCursor::at(lsn), Vec::new());
+        while cursor.complete() < Some(lsn) {
+            let (part, events) = self.parts(&mut cursor, 1, usize::MAX).ok()?.into_iter().next()?;
+            places.extend(events.iter().map(|(at, _)| EventPlace {
+                command: part.changes[*at].index,
+                ordinal: part.ordinal + *at as u32,
+            }));
+        }
+        let events = Arc::<[EventPlace]>::from(places);
+        *self.last_events().0.lock() = Some((lsn, Arc::clone(&events)));
+        Some(events)
     }
 
     /// Works as [`changes`](Self::changes), and returns only the live events of a module.

@@ -106,8 +106,18 @@ impl Layout {
             return Ok(Some(UsedKey::Released));
         }
 
+        // A lookup of each new number would reach the database. The keys of a shared request rise,
+        // so after one scan the state remembers that no answer lies ahead of them.
         let row = self.numbered_answer(user, client, number);
-        let Some(value) = state.get(&row)? else { return Ok(None) };
+        let value = if key.follows_another() {
+            let high = keys::end(&self.numbered_answers(user, client));
+            let range = Range { low: &row, high: &high, reverse: false };
+            let next = state.scan(range, 1, usize::MAX)?.pairs.pop();
+            next.filter(|(found, _)| *found == row).map(|(_, value)| value)
+        } else {
+            state.get(&row)?
+        };
+        let Some(value) = value else { return Ok(None) };
         Ok(Some(UsedKey::Answered(rows::unpack::<NumberedAnswer>(&row, &value)?.answer)))
     }
 
