@@ -2,6 +2,8 @@
 //!
 //! A final answer becomes a job, so all that holds for jobs holds for its handler.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use quorate_wire::layout::QUEUED_JOBS;
 use quorate_wire::outbound::{Answer, AnswerPayload, OUTBOX_QUEUES, Webhook};
@@ -199,9 +201,19 @@ impl Host<'_> {
         if !self.registry.holds.are_outboxes_held() {
             return Ok(0);
         }
-        for active in self.registry.active_modules() {
-            self.check_no_overdue_jobs(active)?;
+
+        // The lost history may have activated any installed version.
+        let mut senders = BTreeSet::new();
+        for installed in self.registry.modules.values() {
+            let has_outboxes = installed.api.as_ref().is_some_and(|api| !api.outboxes.is_empty());
+            if has_outboxes && installed.retired.is_none() {
+                senders.insert(installed.description.name.clone());
+            }
         }
+        for module in &senders {
+            self.check_no_overdue_jobs(module)?;
+        }
+
         self.registry.holds.resume_outboxes(self.context.lsn);
         self.put(keys::HOLDS, self.registry.holds.pack());
         Ok(1)
@@ -209,26 +221,24 @@ impl Host<'_> {
 
     /// The lost history may have run an overdue job. After the resumption, the requests of that job
     /// would count as new.
-    fn check_no_overdue_jobs(&self, active: &Active) -> Result<(), Halt> {
-        if active.module.api().is_none_or(|api| api.outboxes.is_empty()) {
-            return Ok(());
-        }
-        let first_job = self.registry.place(active.place()).first_job.as_ref();
+    fn check_no_overdue_jobs(&self, module: &str) -> Result<(), Halt> {
+        let scan = |range: Range<'_>, rows| self.overlay.scan(range, rows, usize::MAX);
+        let first_job = jobs::first(module, None, scan)?;
         let is_due = first_job.is_some_and(|job| job.due_us <= self.context.time_us);
-        let low = keys::parked_jobs(active.name());
+        let low = keys::parked_jobs(module);
         let parked = Range { low: &low, high: &keys::end(&low), reverse: false };
         let is_parked = !self.overlay.scan(parked, 1, usize::MAX)?.pairs.is_empty();
 
         let advice = match (is_due, is_parked) {
             (false, false) => return Ok(()),
+            _ if self.active_named(module).is_none() => "Activate the module, or retire it",
             _ if self.registry.holds.are_jobs_held => "Run ALTER SYSTEM RESUME JOBS first",
             (_, true) => "They wait after a leap of the time; run ALTER SYSTEM CONFIRM CLOCK first",
             (true, false) => "Try again when they have run; SELECT * FROM quorate.jobs lists them",
         };
         Err(refuse(format!(
-            "module '{}' has overdue jobs, whose requests may have been sent before the restore; \
-             nothing was changed. {advice}",
-            active.name()
+            "module '{module}' has overdue jobs, whose requests may have been sent before the \
+             restore; nothing was changed. {advice}"
         )))
     }
 

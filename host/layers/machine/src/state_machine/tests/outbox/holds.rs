@@ -1,7 +1,7 @@
 //! Tests of the holds after a restore or recovery.
 
 use super::*;
-use crate::types::Generation;
+use crate::types::{Generation, ModuleCommand};
 
 impl Shop {
     /// Begins the next generation, so many hours after the last entry.
@@ -86,6 +86,23 @@ fn outboxes_resume_only_after_the_overdue_jobs_whose_requests_are_in_doubt() {
     assert!(shop.run_job());
     shop.resume();
     assert!(shop.waiting()[0].lost_since_us.is_some());
+}
+
+#[test]
+fn the_overdue_jobs_of_an_inactive_module_count_until_it_is_retired() {
+    let other = Service::<super::versions::numbers::Module>::new("other", "other", Sdk::Present);
+    let runtime = shop_runtime().with_native(b"other", Arc::new(other));
+    let mut shop = Shop::on(&Disk::memory(), &runtime, native_guest(&runtime, "first"));
+    let (first, other) = (shop.guest.clone(), native_guest(&runtime, "other"));
+    shop.cluster.ready(&other);
+    shop.call(&format!("renew(1, 500, {})", shop.cluster.log.time_us + HOUR_US));
+    assert_eq!(affected(&shop.cluster.host(other.activate(Some(&first)))), 1);
+
+    shop.restore(2);
+    assert!(refusal(&shop.run(OutboxCommand::Resume)).contains("Activate the module"));
+    let retire = ModuleCommand::Retire { digest: first.digest() };
+    assert_eq!(affected(&shop.cluster.host(HostCommand::ModuleCommand(retire))), 1);
+    shop.resume();
 }
 
 #[test]
