@@ -122,7 +122,7 @@ pub fn review(
 ) -> Result<Option<JobReview>, ViewError> {
     if next[..] >= *OutboxRows::REQUESTS {
         let Some(shift) = shift else { return Ok(None) };
-        let next = outbox::shift_times(overlay, &next, shift)?;
+        let next = outbox::shift_times(overlay, &next, shift, lsn)?;
         return Ok(next.map(|next| JobReview { next, shift: Some(shift) }));
     }
 

@@ -146,15 +146,28 @@ pub(super) fn shift_times(
     overlay: &mut Overlay,
     next: &[u8],
     shift: Shift,
+    lsn: Lsn,
 ) -> Result<Option<Bytes>, ViewError> {
     let range = Range { low: next, high: &keys::end(OutboxRows::REQUESTS), reverse: false };
     let Scan { pairs, done } = overlay.scan(range, jobs::REVIEW_JOBS_MAX, jobs::REVIEW_BYTES)?;
-    let shifted = |old: Stamp| Stamp { time_us: shift.due_us(old.lsn, old.time_us), ..old };
+
+    // The end of a pause takes the review back to the parked jobs, so a request can come again.
+    // With this LSN, a time is not shifted twice.
+    let shifted = |old: Stamp| {
+        let time_us = shift.due_us(old.lsn, old.time_us);
+        if time_us == old.time_us { old } else { Stamp { lsn, time_us } }
+    };
     for (key, row) in &pairs {
         let module = keys::module_of_job(key).ok_or_else(|| rows::damaged(key, "no module"))?;
         let old: WaitingRequest = rows::unpack(key, row)?;
+
+        // The holds and a key need the LSN of the creation. Once shifted, its time is in the past.
+        let mut created = old.created;
+        if created.time_us > shift.reset.to_us {
+            created.time_us = shifted(created).time_us;
+        }
         let new = WaitingRequest {
-            created: shifted(old.created),
+            created,
             due: shifted(old.due),
             first_attempt: old.first_attempt.map(shifted),
             ..old.clone()

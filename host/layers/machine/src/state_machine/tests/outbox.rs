@@ -365,6 +365,34 @@ fn a_reset_of_the_clock_shifts_the_times_of_requests() {
 }
 
 #[test]
+fn a_pause_that_ends_during_the_review_of_a_reset_shifts_no_request_again() {
+    let mut shop = Shop::new();
+    let right_us = shop.cluster.log.time_us;
+    shop.clock(ClockCommand::Pause { age_us: right_us, is_leap: true });
+    shop.cluster.log.time_us += 100 * HOUR_US;
+    for order in 0..=crate::state_machine::jobs::REVIEW_JOBS_MAX {
+        shop.call(&format!("buy({order}, 500)"));
+    }
+    shop.attempt(lost());
+
+    shop.cluster.log.time_us = right_us;
+    shop.clock(ClockCommand::Reset);
+    while shop.waiting()[0].created.time_us > right_us + HOUR_US {
+        assert!(shop.view().timekeeping().review.is_some());
+        shop.clock(ClockCommand::ReviewJobs);
+    }
+    assert!(shop.view().timekeeping().review.is_some());
+    let shifted_once = shop.waiting();
+
+    shop.clock(ClockCommand::Pause { age_us: right_us, is_leap: true });
+    shop.clock(ClockCommand::Confirm);
+    while shop.view().timekeeping().review.is_some() {
+        shop.clock(ClockCommand::ReviewJobs);
+    }
+    assert_eq!(shop.waiting(), shifted_once);
+}
+
+#[test]
 fn an_earlier_level_refuses_the_commands() {
     let refused = Cluster::started().host(HostCommand::Outbox(OutboxCommand::Resume));
     assert!(refusal(&refused).contains("needs level 10"), "{refused:?}");
