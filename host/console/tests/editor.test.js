@@ -298,12 +298,14 @@ test("an admin of users cannot press what only root may do", async () => {
   dan.assertQuiet(/status of 401/);
 });
 
-test("the first page tells a user without privileges why no catalog can be created", async () => {
+test("a user without privileges is told why no catalog or rule can be added", async () => {
   cluster.password = "secret";
   await cluster.sql("CREATE USER ivy IDENTIFIED BY 'secret'");
   const ivy = await Tab.open(browser, cluster.urls[0]);
   await ivy.go("lake");
   await ivy.logIn("ivy", "secret");
   await isBarred("New catalog", /CREATE EXTERNAL CATALOG/, ivy.page);
+  await ivy.go("rules");
+  await isBarred("Add a rule", /ALTER/, ivy.page);
   ivy.assertQuiet(/status of 401/);
 });

@@ -55,6 +55,10 @@ export function may(privileges, names = []) {
   return grants?.some(fits) ?? true;
 }
 
+/** Returns false if the user can add a rule to no object at all. */
+export const mayAddAnyRule = () =>
+  may("ALTER, PLUGIN") || grants?.some((row) => ADMINS.includes(row.GRANTEE));
+
 /** Returns false if the user can grant no privilege at all. */
 export const mayGrantAny = () =>
   may("GRANT") || grants?.some((row) => row.IS_GRANTABLE === "YES" || ADMINS.includes(row.GRANTEE));
