@@ -154,7 +154,8 @@ pub fn review(
     Ok(next.map(|next| JobReview { next, shift }))
 }
 
-fn first_request_key(overlay: &Overlay) -> Result<Option<Bytes>, ViewError> {
+/// Returns the first key among the waiting requests of all modules.
+pub fn first_request_key(overlay: &Overlay) -> Result<Option<Bytes>, ViewError> {
     let low = OutboxRows::REQUESTS;
     let range = Range { low, high: &keys::end(low), reverse: false };
     Ok(overlay.scan(range, 1, usize::MAX)?.pairs.pop().map(|(key, _)| key))

@@ -39,8 +39,9 @@ codec!(struct Holds { lost_histories, are_jobs_held });
 /// made before the resumption.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct LostHistory {
-    /// The time of the last entry that was kept.
-    since_us: u64,
+    /// The time of the last entry that was kept. `None` if no module had outboxes by then, because
+    /// the first one may come years later, and its requests would never leave.
+    since_us: Option<u64>,
     resumed: Option<Lsn>,
 }
 codec!(struct LostHistory { since_us, resumed });
@@ -51,9 +52,10 @@ impl Holds {
     }
 
     /// Holds the outboxes. A hold that has not ended keeps its earlier time.
-    pub fn hold_outboxes(&mut self, since_us: u64) {
-        if !self.are_outboxes_held() {
-            self.lost_histories.push(LostHistory { since_us, resumed: None });
+    pub fn hold_outboxes(&mut self, since_us: Option<u64>) {
+        match self.lost_histories.last_mut() {
+            Some(lost) if lost.resumed.is_none() => lost.since_us = lost.since_us.or(since_us),
+            _ => self.lost_histories.push(LostHistory { since_us, resumed: None }),
         }
     }
 
@@ -67,7 +69,7 @@ impl Holds {
     /// write every request.
     pub fn with_doubt(&self, mut request: WaitingRequest) -> WaitingRequest {
         let covers = |lost: &&LostHistory| lost.resumed.is_none_or(|at| request.created.lsn <= at);
-        let times_us = self.lost_histories.iter().filter(covers).map(|lost| lost.since_us);
+        let times_us = self.lost_histories.iter().filter(covers).filter_map(|lost| lost.since_us);
         let lost_since_us = times_us.chain(request.lost_since_us).min();
         if lost_since_us.is_some() {
             (request.lost_since_us, request.progress) = (lost_since_us, RequestProgress::InDoubt);

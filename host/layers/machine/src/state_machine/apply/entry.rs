@@ -398,7 +398,7 @@ impl Run<'_> {
         let outcome = host.run(command, series)?;
         if recovers && matches!(outcome, Outcome::Applied(_)) {
             host.pause_after_gap(time_before_us);
-            host.hold_outboxes(time_before_us);
+            host.hold_outboxes(time_before_us)?;
         }
         let migration = host.place().migration.as_ref();
         host.modules.traps.note_migration(context.lsn, migration, calls.take());

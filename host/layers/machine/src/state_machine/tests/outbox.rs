@@ -68,14 +68,19 @@ impl Shop {
     }
 
     fn on(disk: &Disk, runtime: &Runtime, guest: Guest) -> Self {
+        let mut shop = Self::before_installation(disk, runtime, guest);
+        shop.cluster.ready(&shop.guest);
+        assert_eq!(affected(&shop.cluster.host(shop.guest.activate(None))), 1);
+        shop
+    }
+
+    fn before_installation(disk: &Disk, runtime: &Runtime, guest: Guest) -> Self {
         let mut cluster = Cluster::empty_on(disk, runtime);
         cluster.log.time_us = 1000 * HOUR_US;
         cluster.push(voters(&[1]));
         cluster.host(found());
         cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
         cluster.host(HostCommand::ChangeEpoch { from: Level::FIRST, to: Level::NEWEST });
-        cluster.ready(&guest);
-        assert_eq!(affected(&cluster.host(guest.activate(None))), 1);
         Self { cluster, guest, claims: 0 }
     }
 

@@ -126,3 +126,24 @@ fn held_jobs_do_not_run_until_they_are_resumed() {
     shop.run(OutboxCommand::ResumeJobs);
     assert!(shop.run_job());
 }
+
+#[test]
+fn the_first_outbox_after_a_restore_is_held_but_its_requests_are_not_in_doubt() {
+    let runtime = shop_runtime();
+    let guest = native_guest(&runtime, "first");
+    let mut shop = Shop::before_installation(&Disk::memory(), &runtime, guest.clone());
+    shop.restore(1);
+
+    shop.cluster.log.time_us += 48 * HOUR_US;
+    shop.cluster.push(voters(&[9]));
+    shop.cluster.install(&guest);
+    shop.cluster.host(guest.acknowledge(9));
+    assert_eq!(affected(&shop.cluster.host(guest.activate(None))), 1);
+    shop.call("buy(1, 500)");
+    let id = shop.waiting()[0].id();
+    assert_eq!(shop.claim(&id), None);
+
+    shop.resume();
+    shop.exhaust(&status(200));
+    assert_eq!(shop.order(1), "Paid 1 - 0");
+}
