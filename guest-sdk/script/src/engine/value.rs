@@ -271,13 +271,16 @@ impl Value {
     pub fn with_text<T>(&self, read: impl FnOnce(&str) -> T) -> Option<T> {
         /// The first byte of each half of a surrogate pair, and of some Korean syllables.
         const SURROGATE_LEAD: u8 = 0xed;
+        /// The second byte of those syllables is lower.
+        const SURROGATE_SECOND_MIN: u8 = 0xa0;
 
         if !self.is_string() {
             return None;
         }
         let checked = |bytes: &[u8]| {
-            if bytes.contains(&SURROGATE_LEAD) {
-                return str::from_utf8(bytes).ok().map(read);
+            let is_surrogate = |at: usize| bytes[at + 1] >= SURROGATE_SECOND_MIN;
+            if memchr::memchr_iter(SURROGATE_LEAD, bytes).any(is_surrogate) {
+                return None;
             }
             // SAFETY: QuickJS writes valid UTF-8 for all but half of a surrogate pair.
             Some(read(unsafe { str::from_utf8_unchecked(bytes) }))
