@@ -183,7 +183,7 @@ console_files = $(or $(files),$(filter-out $(if $(ONLY),$(costly_console_files))
 test-console: build  ## the console in Chromium; pictures go to target/console; ONLY=ci
 	$(call parts,ci)
 	$(if $(stale_console_files),$(error $(stale_console_files) is gone: correct costly_console_files in the Makefile))
-	@$(modules) catalog needs-owner faulty-rule seats kv
+	@$(modules) catalog needs-owner faulty-rule seats kv shop
 	@xtask/setup.sh console chromium
 	@clients=$$(xtask/setup.sh lake) && tools=$$(xtask/setup.sh lake-tools) && \
 		provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \

@@ -134,7 +134,9 @@ fn the_library_depends_on_no_module() {
     let layers = quorate_tests::files::files(&host.join("layers"), "");
     for folder in layers.iter().chain([&host]) {
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("it can be read");
-        assert!(!manifest.contains("modules/") && !manifest.contains("\ncatalog"), "{manifest}");
+        // The tests of a layer may run an example service, which the library does not get.
+        let library = manifest.split("[dev-dependencies]").next().unwrap_or_default();
+        assert!(!library.contains("modules/") && !manifest.contains("\ncatalog"), "{manifest}");
     }
     let is_library = within(&["host/src/", "host/layers/"]);
     check_lines(|name, line| {

@@ -5,7 +5,8 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 
 use quorate_tests::{Cluster, Frontend, binary, eventually, modules, run_program};
 
-const SUPPLIERS: usize = 1001;
+const SUPPLIERS_PER_COMMAND: usize = 143;
+const SUPPLIERS: usize = 7 * SUPPLIERS_PER_COMMAND;
 /// A result of more than the million rows that a whole answer can have.
 const PAIRS: &str = "SELECT a.id FROM depot.suppliers a CROSS JOIN depot.suppliers b";
 /// A result that no test reads to its end.
@@ -15,7 +16,10 @@ fn depot() -> Cluster {
     let cluster = Cluster::start(1);
     let frontend = &cluster.frontends[0];
     frontend.module(&["publish", modules::DEPOT_1]).expect(0, &["activated"]);
-    frontend.mariadb().ok(&format!("SET module = 'depot'; CALL fill(0, {SUPPLIERS})"));
+    for first in (0..SUPPLIERS).step_by(SUPPLIERS_PER_COMMAND) {
+        let fill = format!("SET module = 'depot'; CALL fill({first}, {SUPPLIERS_PER_COMMAND})");
+        frontend.mariadb().ok(&fill);
+    }
     cluster
 }
 

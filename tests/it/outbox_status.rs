@@ -30,7 +30,8 @@ fn the_status_tells_what_the_file_of_each_frontend_lacks() {
         (1, "add [mail] to receivers_file"),
     ];
     eventually("each note names its frontend", || {
-        let status = status(&cluster.frontends[0]);
+        // A long note goes on in indented lines.
+        let status = status(&cluster.frontends[0]).replace("\n          ", " ");
         let is_shown = |(at, remedy): &(usize, &str)| {
             let address = cluster.frontends[*at].address();
             status.lines().any(|line| line.contains(&address) && line.contains(remedy))
