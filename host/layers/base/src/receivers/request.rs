@@ -2,7 +2,7 @@
 
 use anyhow::{Context, ensure};
 use percent_encoding::percent_decode_str;
-use reqwest::header::{CONTENT_LENGTH, HeaderMap, HeaderName, HeaderValue};
+use reqwest::header::{ACCEPT_ENCODING, CONTENT_LENGTH, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, Url};
 
 use super::{Receiver, signatures};
@@ -83,6 +83,8 @@ impl Receiver {
         if body.is_empty() && [Method::POST, Method::PUT, Method::PATCH].contains(&method) {
             headers.try_insert(CONTENT_LENGTH, HeaderValue::from_static("0"))?;
         }
+        // Without this header, a server may choose any compression.
+        headers.try_insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"))?;
         let mut own = vec![("idempotency-key", key.clone())];
         if !self.signing_keys.is_empty() {
             own.extend(signatures::headers(&self.signing_keys, &key, now_us, &body));

@@ -8,6 +8,8 @@ use super::{Receiver, Request, Transport};
 pub const ANSWER_BODY_BYTES_MAX: usize = 256 << 10;
 /// Maximum size of the names and values of an answer's headers, in bytes.
 pub const ANSWER_HEADERS_BYTES_MAX: usize = 8 << 10;
+/// The compressions in `Content-Encoding`. Some servers put a character set there instead.
+const COMPRESSIONS: [&str; 5] = ["gzip", "deflate", "br", "zstd", "compress"];
 /// The longest pause that a receiver can ask for.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
 
@@ -37,7 +39,8 @@ pub struct Answer {
     pub status: u16,
     /// The headers that fit into [`ANSWER_HEADERS_BYTES_MAX`], with names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body. It is `None` if it has broken off, or exceeds [`ANSWER_BODY_BYTES_MAX`].
+    /// The body. It is `None` if it has broken off, exceeds [`ANSWER_BODY_BYTES_MAX`], or is
+    /// compressed.
     pub body: Option<Vec<u8>>,
     /// The pause that `Retry-After` asks for, up to an hour. [`Receiver::send`] sets it.
     pub retry_after: Option<Duration>,
@@ -88,7 +91,16 @@ impl Receiver {
                 headers.push((name, value));
             }
         }
-        let body = answer.body.map(|body| self.without_secrets(&body));
+
+        // A compressed body is left out, because no secret can be found in it.
+        let is_compressed = answer.headers.iter().any(|(name, value)| {
+            let value = value.to_ascii_lowercase();
+            name == "content-encoding" && COMPRESSIONS.iter().any(|word| value.contains(word))
+        });
+        let body = match answer.body {
+            Some(body) if body.is_empty() || !is_compressed => Some(self.without_secrets(&body)),
+            _ => None,
+        };
         Answer { status: answer.status, headers, body, retry_after }
     }
 }

@@ -169,6 +169,19 @@ async fn the_status_arrives_whatever_follows_it() {
 }
 
 #[tokio::test]
+async fn a_compressed_body_is_not_asked_for_and_is_left_out() {
+    let (_, head) = exchange("", post(""), &reply(200, "", b"")).await;
+    assert!(head.lines().any(|line| line == "accept-encoding: identity"), "{head}");
+
+    for (encoding, is_kept) in [("GZIP", false), ("br", false), ("identity", true), ("UTF-8", true)]
+    {
+        let header = format!("Content-Encoding: {encoding}\r\n");
+        let found = answer("", &reply(200, &header, b"body")).await;
+        assert_eq!((found.status, found.body.is_some()), (200, is_kept), "{encoding}");
+    }
+}
+
+#[tokio::test]
 async fn retry_after_has_seconds_or_a_date() {
     for (value, seconds) in [
         ("7", Some(7)),
