@@ -141,6 +141,12 @@ impl Attempt {
 
         let transport = &*cluster.environment().transport;
         let outcome = receiver.send(transport, request, cluster.clock_us()).await;
+
+        // Such a request ends at once, so no table shows the reason, and its handler gets none.
+        if let SendOutcome::NotSent { reason, is_invalid: true } = &outcome {
+            let module = &self.route.module;
+            crate::logging::warn!("a request of module '{module}' is not allowed: {reason}");
+        }
         StepEnd::Sent(self, result_of(outcome))
     }
 
