@@ -133,11 +133,12 @@ fn the_first_outbox_after_a_restore_is_held_but_its_requests_are_not_in_doubt() 
     let guest = native_guest(&runtime, "first");
     let mut shop = Shop::before_installation(&Disk::memory(), &runtime, guest.clone());
     shop.restore(1);
+    let node = shop.cluster.log.lsn().0;
 
     shop.cluster.log.time_us += 48 * HOUR_US;
-    shop.cluster.push(voters(&[9]));
+    shop.cluster.push(voters(&[node]));
     shop.cluster.install(&guest);
-    shop.cluster.host(guest.acknowledge(9));
+    assert_eq!(affected(&shop.cluster.host(guest.acknowledge(node))), 1);
     assert_eq!(affected(&shop.cluster.host(guest.activate(None))), 1);
     shop.call("buy(1, 500)");
     let id = shop.waiting()[0].id();
