@@ -51,6 +51,7 @@ rest     GET   /modules/catalog/openapi.json  400  401  401  404
 rest     POST  /modules/catalog/hooks/payments  400  401  401  404
 rpc      CALL  /grpc.health.v1.Health/Check      -  g0   g0   g0
 rpc      CALL  /quorate.v1.Client/Execute        -  g16  g16  g3
+rpc      CALL  /quorate.v1.Client/Export         -  g16  g16  g3
 rpc      CALL  /quorate.v1.Client/Converse       -  g16  g16  g0
 rpc      CALL  /quorate.v1.Client/InstallModule  -  g16  g16  g7
 rpc      CALL  /quorate.v1.Client/SaveSnapshot   -  g16  g16  g7
