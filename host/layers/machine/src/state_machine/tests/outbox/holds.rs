@@ -146,5 +146,5 @@ fn the_first_outbox_after_a_restore_is_held_but_its_requests_are_not_in_doubt() 
 
     shop.resume();
     shop.exhaust(&status(200));
-    assert_eq!(shop.order(1), "Paid 1 - 0");
+    assert_eq!(shop.order(1), "Paid 1 200 0");
 }
