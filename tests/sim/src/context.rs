@@ -31,6 +31,8 @@ pub(super) struct Context {
     pub warehouse_fault_rate: AtomicU64,
     /// Probability that the process ends at the installation of a snapshot, in millionths.
     pub install_crash_rate: AtomicU64,
+    /// The time at which a worker has last read the counts of tasks, in milliseconds.
+    pub worker_read_ms: AtomicU64,
     pub poison: Mutex<super::poison::Poison>,
     pub provider: Mutex<super::provider::Provider>,
     now_ms: AtomicU64,
@@ -52,6 +54,7 @@ impl Context {
             documents: MemoryDocuments::default(),
             warehouse_fault_rate: AtomicU64::new(0),
             install_crash_rate: AtomicU64::new(0),
+            worker_read_ms: AtomicU64::new(0),
             poison: Mutex::default(),
             provider: Mutex::default(),
             now_ms: AtomicU64::new(0),

@@ -70,7 +70,14 @@ impl World {
         }
         self.oracle.lock().model.tables.moments.written.is_calm = true;
         self.advance_late_clocks();
-        self.pass_until_idle(MINUTE_MS)
+
+        // A fault can leave all workers waiting for lost answers. A quiet log then proves nothing.
+        let has_worker = |world: &Self| {
+            let read_ms = world.context.worker_read_ms.load(Ordering::Relaxed);
+            world.context.now_ms() - read_ms <= QUIET_MS
+        };
+        self.until(WORKING_MS, "a worker reads its tasks", has_worker)
+            && self.pass_until_idle(MINUTE_MS)
     }
 
     fn advance_late_clocks(&self) {

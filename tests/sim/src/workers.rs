@@ -4,6 +4,7 @@
 use std::ops::RangeInclusive;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
@@ -114,7 +115,9 @@ impl Station {
 
     fn hear(&self, event: Event<'_>) {
         let context = &self.client.context;
-        if !matches!(event, Event::Counts(_)) {
+        if matches!(event, Event::Counts(_)) {
+            context.worker_read_ms.store(context.now_ms(), Ordering::Relaxed);
+        } else {
             context.say(&format!("{}: {event:?}", self.name));
         }
         if let Event::Ended(task, outcome) = event {
