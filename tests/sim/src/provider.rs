@@ -35,7 +35,7 @@ pub(super) struct Provider {
     pub is_well: bool,
     /// By name of the receiver and order, the idempotency key of each arrival.
     pub arrivals: BTreeMap<(String, u64), Vec<String>>,
-    /// Those for which the receiver has acted.
+    /// This set has the name and the order of each request on which a receiver has acted.
     pub effects: BTreeSet<(String, u64)>,
 }
 
