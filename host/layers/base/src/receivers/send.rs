@@ -8,8 +8,8 @@ use super::{Receiver, Request, Transport};
 pub const ANSWER_BODY_BYTES_MAX: usize = 256 << 10;
 /// Maximum size of the names and values of an answer's headers, in bytes.
 pub const ANSWER_HEADERS_BYTES_MAX: usize = 8 << 10;
-/// The compressions in `Content-Encoding`. Some servers put a character set there instead.
-const COMPRESSIONS: [&str; 5] = ["gzip", "deflate", "br", "zstd", "compress"];
+/// These encodings leave a body as it is. Some servers state their character set as one.
+const PLAIN_ENCODINGS: [&str; 5] = ["", "identity", "chunked", "utf-8", "utf8"];
 /// The longest pause that a receiver can ask for.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
 
@@ -94,8 +94,8 @@ impl Receiver {
 
         // A compressed body is left out, because no secret can be found in it.
         let is_compressed = answer.headers.iter().any(|(name, value)| {
-            let value = value.to_ascii_lowercase();
-            name == "content-encoding" && COMPRESSIONS.iter().any(|word| value.contains(word))
+            let is_encoding = name == "content-encoding" || name == "transfer-encoding";
+            is_encoding && !PLAIN_ENCODINGS.iter().any(|plain| value.eq_ignore_ascii_case(plain))
         });
         let body = match answer.body {
             Some(body) if body.is_empty() || !is_compressed => Some(self.without_secrets(&body)),

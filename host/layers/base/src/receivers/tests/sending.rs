@@ -173,7 +173,8 @@ async fn a_compressed_body_is_not_asked_for_and_is_left_out() {
     let (_, head) = exchange("", post(""), &reply(200, "", b"")).await;
     assert!(head.lines().any(|line| line == "accept-encoding: identity"), "{head}");
 
-    for (encoding, is_kept) in [("GZIP", false), ("br", false), ("identity", true), ("UTF-8", true)]
+    for (encoding, is_kept) in
+        [("GZIP", false), ("br", false), ("lz4", false), ("identity", true), ("UTF-8", true)]
     {
         let header = format!("Content-Encoding: {encoding}\r\n");
         let found = answer("", &reply(200, &header, b"body")).await;
