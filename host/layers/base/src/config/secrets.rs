@@ -90,13 +90,17 @@ impl Secrets {
     /// Returns data without these secrets. All else stays, because a program reads the data, and
     /// may need a signed URL in it.
     pub fn hide_in_data(&self, data: &[u8]) -> Vec<u8> {
-        // Each invalid byte becomes one blank, so a place in the text is the same in the data.
-        let mut text = String::with_capacity(data.len());
-        for chunk in data.utf8_chunks() {
-            text += chunk.valid();
-            text.extend(chunk.invalid().iter().map(|_| ' '));
+        let mut found = self.find(&text_of(data));
+
+        // UTF-16 and UTF-32 have zeros between the letters, also within an escape.
+        if data.contains(&0) {
+            let places = Vec::from_iter((0..data.len()).filter(|at| data[*at] != 0));
+            let narrow = Vec::from_iter(places.iter().map(|at| data[*at]));
+            for (place, shown) in self.find(&text_of(&narrow)) {
+                found.push((places[place.start]..places[place.end - 1] + 1, shown));
+            }
         }
-        replaced(data, self.find(&text))
+        replaced(data, found)
     }
 
     /// Returns the places of these secrets, each with the text that replaces it.
@@ -112,6 +116,16 @@ impl Secrets {
         }
         found
     }
+}
+
+/// Returns data with one blank for each invalid byte, so a place in the text is one in the data.
+fn text_of(data: &[u8]) -> String {
+    let mut text = String::with_capacity(data.len());
+    for chunk in data.utf8_chunks() {
+        text += chunk.valid();
+        text.extend(chunk.invalid().iter().map(|_| ' '));
+    }
+    text
 }
 
 fn replaced(data: &[u8], mut found: Vec<(Range<usize>, &str)>) -> Vec<u8> {
@@ -269,6 +283,8 @@ fn escape(text: &str) -> Option<(usize, Vec<u8>)> {
     let end = |sign| text.bytes().take(BLOCK).position(|byte| byte == sign);
     let character = |code| char::from_u32(code).map(|it| it.to_string().into_bytes());
     Some(match text.as_bytes() {
+        // A URL in the query of another one is encoded twice.
+        [b'%', b'2', b'5', ..] if hex(3..5).is_some() => (5, vec![u8::try_from(hex(3..5)?).ok()?]),
         [b'%', ..] => (3, vec![u8::try_from(hex(1..3)?).ok()?]),
         [b'\\', b'x', ..] => (4, vec![u8::try_from(hex(2..4)?).ok()?]),
         [b'\\', b'u', b'{', ..] => (end(b'}')? + 1, character(hex(3..end(b'}')?)?)?),

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
+use encoding_rs::Encoding;
+
 use super::{Receiver, Request, Transport};
 
 /// Maximum size of an answer's body, in bytes.
@@ -40,7 +42,7 @@ pub struct Answer {
     /// The headers that fit into [`ANSWER_HEADERS_BYTES_MAX`], with names in lower case.
     pub headers: Vec<(String, String)>,
     /// The body. It is `None` if it has broken off, exceeds [`ANSWER_BODY_BYTES_MAX`], or is
-    /// compressed.
+    /// compressed or in an unknown character set.
     pub body: Option<Vec<u8>>,
     /// The pause that `Retry-After` asks for, up to an hour. [`Receiver::send`] sets it.
     pub retry_after: Option<Duration>,
@@ -92,16 +94,26 @@ impl Receiver {
             }
         }
 
-        // A compressed body is left out, because no secret can be found in it.
-        let is_compressed = answer.headers.iter().any(|(name, value)| {
-            let is_encoding = name == "content-encoding" || name == "transfer-encoding";
-            is_encoding && !PLAIN_ENCODINGS.iter().any(|plain| value.eq_ignore_ascii_case(plain))
-        });
+        let is_opaque = answer.headers.iter().any(|(name, value)| is_opaque(name, value));
         let body = match answer.body {
-            Some(body) if body.is_empty() || !is_compressed => Some(self.without_secrets(&body)),
+            Some(body) if body.is_empty() || !is_opaque => Some(self.without_secrets(&body)),
             _ => None,
         };
         Answer { status: answer.status, headers, body, retry_after }
+    }
+}
+
+/// Returns whether a header announces a body in which no secret can be found.
+fn is_opaque(name: &str, value: &str) -> bool {
+    let value = value.to_ascii_lowercase();
+    match name {
+        "content-encoding" | "transfer-encoding" => !PLAIN_ENCODINGS.contains(&value.as_str()),
+        // The character sets of the web have the letters of ASCII, but EBCDIC has others.
+        "content-type" => value.split("charset=").skip(1).any(|rest| {
+            let label = rest.split(';').next().unwrap_or_default().trim_matches(['"', ' ']);
+            label != "binary" && Encoding::for_label(label.as_bytes()).is_none()
+        }),
+        _ => false,
     }
 }
 

@@ -169,17 +169,29 @@ async fn the_status_arrives_whatever_follows_it() {
 }
 
 #[tokio::test]
-async fn a_compressed_body_is_not_asked_for_and_is_left_out() {
+async fn a_body_that_cannot_be_searched_is_not_asked_for_and_is_left_out() {
     let (_, head) = exchange("", post(""), &reply(200, "", b"")).await;
     assert!(head.lines().any(|line| line == "accept-encoding: identity"), "{head}");
 
-    for (encoding, is_kept) in
-        [("GZIP", false), ("br", false), ("lz4", false), ("identity", true), ("UTF-8", true)]
-    {
-        let header = format!("Content-Encoding: {encoding}\r\n");
-        let found = answer("", &reply(200, &header, b"body")).await;
-        assert_eq!((found.status, found.body.is_some()), (200, is_kept), "{encoding}");
+    for (header, is_kept) in [
+        ("Content-Encoding: GZIP", false),
+        ("Content-Encoding: lz4", false),
+        ("Content-Encoding: identity", true),
+        ("Content-Encoding: UTF-8", true),
+        ("Transfer-Encoding: gzip", false),
+        ("Content-Type: text/plain; charset=IBM037", false),
+        ("Content-Type: text/plain; Charset=\"UTF-16\"; a=b", true),
+    ] {
+        let found = answer("", format!("HTTP/1.1 200 X\r\n{header}\r\n\r\nbody").as_bytes()).await;
+        assert_eq!((found.status, found.body.is_some()), (200, is_kept), "{header}");
     }
+}
+
+#[tokio::test]
+async fn a_secret_is_found_across_chunks() {
+    let head = "HTTP/1.1 200 X\r\nTransfer-Encoding: chunked\r\n\r\n";
+    let reply = format!("{head}4\r\n<k3y\r\n4\r\nOfA>\r\n0\r\n\r\n");
+    assert_eq!(answer("\ntoken = k3yOfA", reply.as_bytes()).await.body.unwrap(), b"<***>");
 }
 
 #[tokio::test]
@@ -215,9 +227,12 @@ async fn an_echo_has_no_secret_and_keeps_all_else() {
     ];
     for secret in secrets.map(|secret| secret.trim_end_matches('=')) {
         let in_json = secret.replace('"', "\\\"").replace('/', "\\/").replace('+', "\\u002b");
-        for form in
-            [secret.to_owned(), in_json, utf8_percent_encode(secret, NON_ALPHANUMERIC).to_string()]
-        {
+        let in_url = utf8_percent_encode(secret, NON_ALPHANUMERIC).to_string();
+        for form in [secret.to_owned(), in_json, in_url.replace('%', "%25"), in_url] {
+            let wide = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+            let found = answer(&rest, &reply(401, "", &wide(&format!("<{form}>")))).await;
+            assert_eq!(found.body.unwrap(), b"<\0***\0>\0", "{form}");
+
             let body = [&b"\xff<"[..], form.as_bytes(), &b">"[..]].concat();
             let found = answer(&rest, &reply(401, &format!("echo: <{form}>\r\n"), &body)).await;
             assert_eq!(found.headers[0].1, "<***>", "{form}");
