@@ -21,7 +21,7 @@ use anyhow::{Context, ensure};
 use aws_lc_rs::hmac;
 pub use request::{Attempt, Request};
 use reqwest::Url;
-use reqwest::header::HeaderMap;
+use reqwest::header::{HeaderMap, HeaderName};
 use rustls::pki_types::CertificateDer;
 pub use send::{ANSWER_BODY_BYTES_MAX, ANSWER_HEADERS_BYTES_MAX, Answer, SendOutcome};
 pub use signatures::{Scheme, Unverified};
@@ -56,6 +56,10 @@ pub struct Receiver {
     url: Option<Url>,
     /// The headers of each request. Those with a secret are marked as sensitive.
     headers: HeaderMap,
+    /// The headers that a request may have, beyond the usual ones.
+    module_headers: Vec<HeaderName>,
+    /// The parts of the URL, and the user of a login, that are no secrets although they seem so.
+    public_ids: Vec<String>,
     /// The only CAs to trust. If there are none, those of the machine count.
     authorities: Vec<CertificateDer<'static>>,
     /// Each key signs, so the operator can replace one without a pause.

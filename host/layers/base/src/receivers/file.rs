@@ -21,16 +21,23 @@ use crate::outside::is_loopback;
 
 /// The names that a section can have once, and those that it can repeat.
 const SINGLE: [&str; 6] = ["url", "token", "ca_file", "timeout", "max_requests", "signature"];
-const REPEATABLE: [&str; 5] = ["modules", "owner", "header", "secret", "signature_secret"];
+const REPEATABLE: [&str; 8] = [
+    "modules",
+    "owner",
+    "secret_header",
+    "public_header",
+    "module_headers",
+    "public_id",
+    "secret",
+    "signature_secret",
+];
 /// The usual time limit for a request.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The usual and the highest limit of requests in flight.
 const REQUESTS: usize = 16;
 const REQUESTS_MAX: usize = 1024;
-/// Length in bytes from which a value counts as a secret, although its name does not say so.
+/// Length in bytes from which a part of a URL or a user counts as a secret, unless it is declared.
 const SECRET_BYTES_MIN: usize = 12;
-/// Parts of the names of headers and parameters whose values are no secrets, however long.
-const PUBLIC_NAMES: [&str; 4] = ["accept", "content-type", "user-agent", "version"];
 
 /// Returns the receivers. With `is_insecure`, their secrets may cross the network without TLS.
 pub(super) fn parse(
@@ -62,8 +69,8 @@ fn section(name: String, mut lines: Vec<Line>, values: &Values) -> anyhow::Resul
     let mut receiver =
         Receiver { name, timeout: TIMEOUT, requests_max: REQUESTS, ..Receiver::default() };
 
-    // The scheme decides how its secrets are read.
-    lines.sort_by_key(|(_, name, _)| name != "signature");
+    // These lines decide how secrets are read.
+    lines.sort_by_key(|(_, name, _)| name != "signature" && name != "public_id");
     let (known, mut seen) = ([&SINGLE[..], &REPEATABLE[..]].concat(), Vec::new());
     for (number, name, value) in &lines {
         let name = name.as_str();
@@ -81,7 +88,9 @@ fn section(name: String, mut lines: Vec<Line>, values: &Values) -> anyhow::Resul
 
         let parts = match name {
             "owner" => values.list(*number, value),
-            "modules" | "secret" => value.split_whitespace().flat_map(values::parts).collect(),
+            "modules" | "module_headers" | "secret" => {
+                value.split_whitespace().flat_map(values::parts).collect()
+            }
             _ => vec![value.as_str()],
         };
         for part in parts {
@@ -101,14 +110,19 @@ impl Receiver {
                         && (url.username(), url.password()) == ("", None)
                 });
                 let url = url.context("write http:// or https://, without a login")?;
-                secrets_in(&url).iter().for_each(|secret| self.secrets.add(secret));
+                for secret in self.secrets_in(&url) {
+                    self.secrets.add(&secret);
+                }
                 self.url = Some(url);
             }
-            "token" => self.add_header("authorization", &format!("Bearer {value}"))?,
-            "header" => {
-                let (name, value) = value.split_once(':').context("write header = Name: value")?;
-                self.add_header(name.trim(), value.trim())?;
+            "token" => self.add_header("authorization", &format!("Bearer {value}"), true)?,
+            // Neither its name nor its value tells whether a header is secret, so there is no default.
+            "secret_header" | "public_header" => {
+                let (header, value) = value.split_once(':').context("write Name: value")?;
+                self.add_header(header.trim(), value.trim(), name == "secret_header")?;
             }
+            "module_headers" => self.module_headers.push(request::header_name(value)?),
+            "public_id" => self.public_ids.push(value.to_owned()),
             "ca_file" => self.authorities = authorities(Path::new(value))?,
             "timeout" => {
                 let time = humantime::parse_duration(value).ok();
@@ -137,11 +151,11 @@ impl Receiver {
         Ok(())
     }
 
-    fn add_header(&mut self, name: &str, text: &str) -> anyhow::Result<()> {
+    fn add_header(&mut self, name: &str, text: &str, is_secret: bool) -> anyhow::Result<()> {
         let name = request::header_name(name)?;
         let value = HeaderValue::from_bytes(text.as_bytes()).ok();
         let mut value = value.context("remove the control character from the value")?;
-        value.set_sensitive(seems_secret(name.as_str(), text));
+        value.set_sensitive(is_secret || name == AUTHORIZATION);
 
         if let Some((scheme, login)) = text.split_once(' ')
             && name == AUTHORIZATION
@@ -153,7 +167,7 @@ impl Receiver {
                 let (user, password) = decoded.split_once(':').unwrap_or_default();
                 self.secrets.add(password);
                 // Some services take their key as the user.
-                if password.is_empty() || seems_secret("", user) {
+                if password.is_empty() || self.seems_secret("", user) {
                     self.secrets.add(user);
                 }
             }
@@ -175,37 +189,36 @@ impl Receiver {
 
         // The events of webhooks are signed, so their URL need not be a secret.
         let has_secret = self.headers.values().any(HeaderValue::is_sensitive)
-            || !self.modules.is_empty() && !secrets_in(url).is_empty();
+            || !self.modules.is_empty() && !self.secrets_in(url).is_empty();
         ensure!(
             !has_secret || is_insecure || is_loopback(url),
             "a token, or a secret in a header or the url, could be read on the way; use https://"
         );
         Ok(())
     }
-}
 
-/// Returns whether a header or a parameter may have a secret. The name is in lower case.
-fn seems_secret(name: &str, value: &str) -> bool {
-    let has = |parts: &[&str]| parts.iter().any(|part| name.contains(part));
-    is_login(name)
-        || has(&["auth", "cookie"])
-        || value.len() >= SECRET_BYTES_MIN && !has(&PUBLIC_NAMES)
-}
-
-/// Returns the parameters and the segments of the path that may be secrets.
-fn secrets_in(url: &Url) -> Vec<String> {
-    let is_word = |text: &str| text.chars().all(|c| c.is_ascii_lowercase() || "-_".contains(c));
-    let segments = url.path().split('/').filter(|it| it.len() >= SECRET_BYTES_MIN && !is_word(it));
-    let mut found = Vec::from_iter(segments.map(str::to_owned));
-    for (name, value) in url.query_pairs() {
-        // A parameter without a value, as in `?KEY`, may be a secret itself.
-        if value.is_empty() && seems_secret("", &name) {
-            found.push(name.into_owned());
-        } else if seems_secret(&name.to_lowercase(), &value) && !value.is_empty() {
-            found.push(value.into_owned());
-        }
+    /// Returns whether a parameter, or a value without a name, may have a secret. The name is in lower case.
+    fn seems_secret(&self, name: &str, value: &str) -> bool {
+        let is_long = value.len() >= SECRET_BYTES_MIN && !name.contains("version");
+        let is_public = self.public_ids.iter().any(|id| id == value);
+        (is_login(name) || name.contains("auth") || is_long) && !is_public
     }
-    found
+
+    /// Returns the parameters and the segments of the path that may be secrets.
+    fn secrets_in(&self, url: &Url) -> Vec<String> {
+        let is_word = |text: &str| text.chars().all(|c| c.is_ascii_lowercase() || "-_".contains(c));
+        let segments = url.path().split('/').filter(|it| self.seems_secret("", it) && !is_word(it));
+        let mut found = Vec::from_iter(segments.map(str::to_owned));
+        for (name, value) in url.query_pairs() {
+            // A parameter without a value, as in `?KEY`, may be a secret itself.
+            if value.is_empty() && self.seems_secret("", &name) {
+                found.push(name.into_owned());
+            } else if self.seems_secret(&name.to_lowercase(), &value) && !value.is_empty() {
+                found.push(value.into_owned());
+            }
+        }
+        found
+    }
 }
 
 fn authorities(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {

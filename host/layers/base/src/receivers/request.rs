@@ -9,14 +9,15 @@ use super::{Receiver, signatures};
 
 /// The methods of a request. `TRACE` would echo the secrets, and `CONNECT` would lead elsewhere.
 const METHODS: [&str; 6] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
-/// The headers that neither a request nor the file may set. A final `*` stands for any rest.
-const RESERVED_HEADERS: [&str; 4] = [
+/// The headers that each request may have, because they only describe a body or a condition. Any
+/// other may make some server assume another method, path, host or account.
+const USUAL_HEADERS: &str = "accept accept-language cache-control content-language content-type \
+     if-match if-modified-since if-none-match if-unmodified-since prefer user-agent";
+/// The headers that even the file cannot set or allow.
+const RESERVED_HEADERS: [&str; 3] = [
     // These belong to the connection and the framing.
-    "host connection keep-alive proxy-* te trailer transfer-encoding upgrade http2-settings \
-     content-length expect",
-    // These make a server assume another method, path, host or client.
-    "x-http-method* x-method-override forwarded via x-forwarded* x-original-* x-rewrite-url \
-     x-host x-real-ip x-client-ip true-client-ip destination",
+    "host connection keep-alive proxy-authorization proxy-connection te trailer \
+     transfer-encoding upgrade http2-settings content-length expect",
     // A secret cannot be found in an answer that is compressed or cut into pieces.
     "accept-encoding range",
     // The sender sets these.
@@ -73,6 +74,12 @@ impl Receiver {
             let name = header_name(name)?;
             let is_taken = self.headers.keys().any(|own| with_hyphens(own) == with_hyphens(&name));
             ensure!(!is_taken, "receivers_file sets the header {name}; leave it out");
+            let is_usual = USUAL_HEADERS.split(' ').any(|usual| usual == name.as_str());
+            ensure!(
+                is_usual || self.module_headers.contains(&name),
+                "to allow the header, add module_headers = {name} to [{}] in receivers_file",
+                self.name
+            );
             let value = HeaderValue::from_bytes(value.as_bytes()).ok();
             let value =
                 value.with_context(|| format!("remove the control character from {name}"))?;
@@ -103,9 +110,7 @@ pub(super) fn header_name(text: &str) -> anyhow::Result<HeaderName> {
     let name = name.context("use letters, digits and - in the name of a header")?;
     let plain = with_hyphens(&name);
     for reserved in RESERVED_HEADERS.iter().flat_map(|group| group.split(' ')) {
-        let start = reserved.strip_suffix('*');
-        let is_reserved = start.map_or(plain == reserved, |start| plain.starts_with(start));
-        ensure!(!is_reserved, "the header {reserved} cannot be set; leave it out");
+        ensure!(plain != reserved, "the header {reserved} cannot be set; leave it out");
     }
     Ok(name)
 }

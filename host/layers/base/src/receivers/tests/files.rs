@@ -14,7 +14,7 @@ fn open(path: &Path) -> Result<Receivers, ConfigError> {
 #[test]
 fn a_section_has_defaults_lists_and_variables() {
     let text = format!(
-        "[Pay]\nurl = https://127.0.0.1/v1\ntoken = ${{KEY}}\nheader = X-Team: ${{KEY}}\n\
+        "[Pay]\nurl = https://127.0.0.1/v1\ntoken = ${{KEY}}\npublic_header = X-Team: ${{KEY}}\n\
          modules = shop, till\nmodules = desk\n\
          [hook]\nurl = https://127.0.0.1\ntoken =\ntimeout = 10m\nmax_requests = 2\n\
          secret = {OLD_SECRET} {NEW_SECRET}\nowner = [a,b] ; ours\nowner = 'c, d'"
@@ -50,9 +50,11 @@ fn a_wrong_line_is_named_without_its_text() {
         (with("modules = *"), "no wildcard"),
         (with("timeout = 11m"), "up to 10m"),
         (with("max_requests = 0"), "from 1 to 1024"),
-        (with("header = hidden"), "Name: value"),
-        (with("header = Host: hidden"), "host cannot be set"),
-        (with("token = hidden\nheader = Authorization: hidden"), "line 5: an earlier line"),
+        (with("header = A: hidden"), "secret_header, public_header"),
+        (with("secret_header = hidden"), "Name: value"),
+        (with("module_headers = Range"), "range cannot be set"),
+        (with("public_header = Host: hidden"), "host cannot be set"),
+        (with("token = hidden\nsecret_header = Authorization: hidden"), "line 5: an earlier line"),
         (with("signature = hidden"), "standard, stripe or github"),
         (with("signature = github\nsignature_secret ="), "add signature_secret"),
         (with("signature = github\nsignature_secret = hidden"), "at least 16"),
@@ -67,9 +69,9 @@ fn a_wrong_line_is_named_without_its_text() {
 #[test]
 fn a_secret_crosses_the_network_in_clear_text_only_if_that_is_permitted() {
     for (rest, has_secret) in [
-        ("\nmodules = shop\nheader = Accept: application/json", false),
+        ("\nmodules = shop\npublic_header = Accept: application/json", false),
         ("\nmodules = shop\ntoken = t", true),
-        ("\nmodules = shop\nheader = X-Api-Key: k", true),
+        ("\nmodules = shop\nsecret_header = X-Api-Key: k", true),
         ("?key=k\nmodules = shop", true),
         ("T0123456789abcdef\nmodules = shop", true),
         ("T0123456789abcdef", false),

@@ -62,16 +62,20 @@ fn a_path_stays_below_the_url() {
 }
 
 #[tokio::test]
-async fn a_request_with_a_reserved_header_or_method_does_not_leave() {
+async fn a_request_with_an_unlisted_header_or_method_does_not_leave() {
     let service = Service::start("ok").await;
-    let lines = format!("url = http://{}\ntoken = t\nheader = X-Team: a", service.address);
+    let lines = format!(
+        "url = http://{}\ntoken = t\npublic_header = X-Team: a\nmodule_headers = X-Note, X_Team",
+        service.address
+    );
     let with = |name: &str, value: &str| Request {
         headers: vec![(name.to_owned(), value.to_owned())],
         ..post("/a")
     };
     let names = "Host Content-Length Transfer-Encoding Connection Upgrade Proxy-Authorization \
                  X-HTTP-Method-Override X-Forwarded-Host X_Forwarded_For X-Original-URL \
-                 Accept-Encoding Idempotency-Key webhook-signature Authorization x_team a:b";
+                 Accept-Encoding Idempotency-Key webhook-signature Authorization x_team a:b \
+                 Cookie X-Envoy-Original-Path Stripe-Account X_Note";
     let mut requests = Vec::from_iter(names.split(' ').map(|name| with(name, "1")));
     requests.push(with("x-note", "a\r\nHost: b"));
     requests.push(Request { method: "TRACE".to_owned(), ..post("") });
@@ -86,9 +90,10 @@ async fn a_request_with_a_reserved_header_or_method_does_not_leave() {
 
 #[tokio::test]
 async fn a_request_arrives_with_the_headers_of_the_file_and_its_key() {
-    let headers = vec![("X-Note".to_owned(), "n".to_owned())];
+    let headers = ["X-Note", "Accept"].map(|name| (name.to_owned(), "n".to_owned())).to_vec();
     let request = Request { headers, body: Vec::new(), ..post("/charges?a=1") };
-    let (outcome, head) = exchange("/v1\ntoken = t", request, &reply(201, "", b"ok")).await;
+    let rest = "/v1\ntoken = t\nmodule_headers = x-note";
+    let (outcome, head) = exchange(rest, request, &reply(201, "", b"ok")).await;
 
     assert!(head.starts_with("POST /v1/charges?a=1 HTTP/1.1\r\n"), "{head}");
     for wanted in
@@ -212,8 +217,8 @@ async fn retry_after_has_seconds_or_a_date() {
 async fn an_echo_has_no_secret_and_keeps_all_else() {
     let basic = STANDARD.encode("user:pass/word+1");
     let rest = format!(
-        "/v1/T0inThePath99?sig=inTheQuery7&format=json\nheader = Authorization: Basic {basic}\n\
-         header = X-Api-Key: k3y/of\"the+header\nheader = Accept: application/json\n\
+        "/v1/T0inThePath99?sig=inTheQuery7&format=json\nsecret_header = Authorization: Basic {basic}\n\
+         secret_header = X-Pin: k3y/of\"the+header\npublic_header = Accept: application/json\n\
          secret = {OLD_SECRET}\nsignature = github\nsignature_secret = 4TheWebhooksThatComeIn"
     );
     let secrets = [
@@ -243,4 +248,16 @@ async fn an_echo_has_no_secret_and_keeps_all_else() {
     let other =
         br#"{"user":"application/json","file":"https://127.0.0.1/v1?sig=a","jwt":"eyJa.eyJb.c"}"#;
     assert_eq!(answer(&rest, &reply(200, "", other)).await.body.unwrap(), other);
+}
+
+#[test]
+fn the_file_and_not_the_length_decides_what_is_secret() {
+    let basic = STANDARD.encode("AC0123456789ab:word");
+    let receiver = receiver(&format!(
+        "url = https://127.0.0.1/AC0123456789ab\nsecret_header = Authorization: Basic {basic}\n\
+         secret_header = X-Pin: 4711\npublic_header = X-Key-Id: acct_0123456789\n\
+         public_id = AC0123456789ab"
+    ));
+    let shown = receiver.without_secrets(b"AC0123456789ab acct_0123456789 4711 word");
+    assert_eq!(shown, b"AC0123456789ab acct_0123456789 *** ***");
 }
