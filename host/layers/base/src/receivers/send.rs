@@ -44,6 +44,10 @@ pub struct Answer {
     /// The body. It is `None` if it has broken off, exceeds [`ANSWER_BODY_BYTES_MAX`], or is
     /// compressed or in an unknown character set.
     pub body: Option<Vec<u8>>,
+    /// True if the body has broken off, so that another attempt may get it.
+    pub is_broken_off: bool,
+    /// True if a header did not fit.
+    pub lacks_headers: bool,
     /// The pause that `Retry-After` asks for, up to an hour. [`Receiver::send`] sets it.
     pub retry_after: Option<Duration>,
 }
@@ -99,7 +103,8 @@ impl Receiver {
             Some(body) if body.is_empty() || !is_opaque => Some(self.without_secrets(&body)),
             _ => None,
         };
-        Answer { status: answer.status, headers, body, retry_after }
+        let lacks_headers = headers.len() < answer.headers.len();
+        Answer { headers, body, lacks_headers, retry_after, ..answer }
     }
 }
 

@@ -110,7 +110,7 @@ async fn answer(mut response: HttpResponse) -> Answer {
 
     let mut body = Vec::new();
     while let Some(frame) = response.body_mut().frame().await {
-        let Ok(frame) = frame else { return answer };
+        let Ok(frame) = frame else { return Answer { is_broken_off: true, ..answer } };
         let part = frame.into_data().unwrap_or_default();
         if body.len() + part.len() > ANSWER_BODY_BYTES_MAX {
             return answer;

@@ -102,7 +102,7 @@ async fn a_request_arrives_with_the_headers_of_the_file_and_its_key() {
         assert!(head.lines().any(|line| line == wanted), "{head}");
     }
     let headers = vec![("content-length".to_owned(), "2".to_owned())];
-    let wanted = Answer { status: 201, headers, body: Some(b"ok".to_vec()), retry_after: None };
+    let wanted = Answer { status: 201, headers, body: Some(b"ok".to_vec()), ..Answer::default() };
     assert_eq!(outcome, SendOutcome::Answered(wanted));
 }
 
@@ -162,15 +162,16 @@ async fn the_status_arrives_whatever_follows_it() {
     let largest = vec![b' '; ANSWER_BODY_BYTES_MAX];
     assert!(answer("", &reply(200, "", &largest)).await.body == Some(largest));
     let too_large = reply(201, "", &vec![b' '; ANSWER_BODY_BYTES_MAX + 1]);
-    for sent in [&too_large[..], &too_large[..100]] {
+    for (sent, is_broken_off) in [(&too_large[..], false), (&too_large[..100], true)] {
         let found = answer("", sent).await;
-        assert_eq!((found.status, found.body.is_none()), (201, true));
+        assert_eq!((found.status, found.body, found.is_broken_off), (201, None, is_broken_off));
     }
 
     let long = format!("a: {}\r\nb: 1\r\n", "-".repeat(ANSWER_HEADERS_BYTES_MAX));
     let found = answer("", &reply(200, &long, b"")).await;
     let names = Vec::from_iter(found.headers.iter().map(|(name, _)| name.as_str()));
     assert_eq!(names, ["b", "content-length"]);
+    assert!(found.lacks_headers);
 }
 
 #[tokio::test]

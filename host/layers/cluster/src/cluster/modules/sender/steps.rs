@@ -17,6 +17,7 @@ use crate::state_machine::MachineView;
 use crate::types::{
     AttemptResult, ClaimId, HostCommand, OutboxCommand, ViewError, outbound_idempotency_key,
 };
+use crate::wasm::WaitingRequest;
 
 /// The time by which a lease exceeds the receiver's time limit. A request may begin to leave in the
 /// first half of it, which leaves the second half for its `Finish`.
@@ -25,6 +26,9 @@ const LEASE_MARGIN: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The time for which a `Finish` is repeated while no leader takes it.
 const FINISH_TIME_MAX: Duration = Duration::from_secs(3600);
+/// The attempt from which a success counts although its body has broken off. Otherwise a receiver
+/// that always breaks off would turn a known status into `Unknown`.
+const BROKEN_ATTEMPTS_MAX: u32 = 4;
 /// Each `Finish` in flight takes a permit, and a further one for so many bytes of its body. All
 /// together thus leave most of the proposer's queue to clients.
 pub(super) const FINISH_PERMITS: usize = 1024;
@@ -58,6 +62,8 @@ pub(super) struct Attempt {
 pub(super) struct Dispatch {
     receiver: Arc<Receiver>,
     request: OutboundRequest,
+    /// True if a success whose body breaks off is a reason to repeat the request.
+    awaits_body: bool,
     /// The last moment at which it may leave. This does not rely on the clock of the cluster, of
     /// which a frontend that was cut off knows little.
     latest: Instant,
@@ -78,9 +84,12 @@ impl Claim {
         let attempt = |id: Bytes| Attempt { route: self.route.clone(), claim: self.id, id };
         let mut attempts = Vec::new();
         if let Some(claimed) = self.propose(&cluster, ids.clone()).await {
-            for (id, request) in claimed {
+            for (id, waiting, request) in claimed {
+                let awaits_body =
+                    waiting.outbox.repeat_hours > 0 && waiting.attempts < BROKEN_ATTEMPTS_MAX;
                 let receiver = self.receiver.clone();
-                let dispatch = receiver.map(|receiver| Dispatch { receiver, request, latest });
+                let dispatch =
+                    receiver.map(|receiver| Dispatch { receiver, request, awaits_body, latest });
                 attempts.push((attempt(id), dispatch));
             }
         } else {
@@ -97,7 +106,7 @@ impl Claim {
         &self,
         cluster: &Cluster,
         ids: Vec<Bytes>,
-    ) -> Option<Vec<(Bytes, OutboundRequest)>> {
+    ) -> Option<Vec<(Bytes, WaitingRequest, OutboundRequest)>> {
         let (module, claim) = (self.route.module.clone(), self.id);
         let timeout = self.receiver.as_ref().map_or(Duration::ZERO, |receiver| receiver.timeout);
         let lease_us = micros(timeout + LEASE_MARGIN);
@@ -111,8 +120,8 @@ impl Claim {
         let find = move |view: &MachineView| -> Result<_, ViewError> {
             let mut claimed = Vec::new();
             for id in ids {
-                if let Some((_, request)) = view.claimed_request(&module, &id, claim)? {
-                    claimed.push((id, request));
+                if let Some((waiting, request)) = view.claimed_request(&module, &id, claim)? {
+                    claimed.push((id, waiting, request));
                 }
             }
             Ok(claimed)
@@ -124,7 +133,7 @@ impl Claim {
 impl Attempt {
     /// Sends the request once, if it may leave.
     pub async fn send(self, cluster: Cluster, dispatch: Result<Dispatch, String>) -> StepEnd {
-        let Dispatch { receiver, request, .. } = match dispatch {
+        let Dispatch { receiver, request, awaits_body, .. } = match dispatch {
             Ok(dispatch) if Instant::now() <= dispatch.latest => dispatch,
             Ok(_) => return StepEnd::Sent(self, AttemptResult::Unsent(LATE_CLAIM.to_owned())),
             Err(reason) => return StepEnd::Sent(self, AttemptResult::Unsent(reason)),
@@ -147,7 +156,7 @@ impl Attempt {
             let module = &self.route.module;
             crate::logging::warn!("a request of module '{module}' is not allowed: {reason}");
         }
-        StepEnd::Sent(self, result_of(outcome))
+        StepEnd::Sent(self, result_of(outcome, awaits_body))
     }
 
     /// Logs the result, through whichever frontend leads. A second `Finish` does nothing, so an
@@ -179,11 +188,18 @@ impl Attempt {
     }
 }
 
-fn result_of(outcome: SendOutcome) -> AttemptResult {
+fn result_of(outcome: SendOutcome, awaits_body: bool) -> AttemptResult {
     match outcome {
-        SendOutcome::Answered(Answer { status, headers, body, retry_after }) => {
+        SendOutcome::Answered(Answer { status: 200..300, is_broken_off: true, .. })
+            if awaits_body =>
+        {
+            AttemptResult::Lost("the body of the answer has broken off".to_owned())
+        }
+        SendOutcome::Answered(Answer {
+            status, headers, body, lacks_headers, retry_after, ..
+        }) => {
             let headers = headers.into_iter().map(|(name, value)| Header { name, value }).collect();
-            let is_truncated = body.is_none();
+            let is_truncated = body.is_none() || lacks_headers;
             let mut response = Response { headers, body: body.unwrap_or_default(), is_truncated };
             response.truncate();
             let retry_after_us = retry_after.map_or(0, micros);
@@ -200,4 +216,27 @@ fn result_of(outcome: SendOutcome) -> AttemptResult {
 
 fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_incomplete_answer_is_truncated_unless_a_repetition_may_get_the_body_of_a_success() {
+        let broken = |status| Answer { status, is_broken_off: true, ..Answer::default() };
+        let is_truncated =
+            |answer, awaits_body| match result_of(SendOutcome::Answered(answer), awaits_body) {
+                AttemptResult::Answered { response, .. } => Some(response.is_truncated),
+                _ => None,
+            };
+        assert_eq!(is_truncated(broken(200), true), None);
+        assert_eq!(is_truncated(broken(200), false), Some(true));
+        assert_eq!(is_truncated(broken(402), true), Some(true));
+
+        for lacks_headers in [false, true] {
+            let answer = Answer { body: Some(Vec::new()), lacks_headers, ..Answer::default() };
+            assert_eq!(is_truncated(answer, true), Some(lacks_headers));
+        }
+    }
 }
