@@ -1,6 +1,9 @@
 //! The fuel that calls of the host cost, for the host and for the SDK's test harness. Fuel decides
 //! outcomes, so these numbers never change.
 
+use crate::layout::QUEUED_JOBS;
+use crate::outbound::{HOOK_QUEUES, OUTBOX_QUEUES};
+
 /// Each call of an imported function.
 pub const CALL: u64 = 400;
 /// Finding a key, or the first row of a range.
@@ -23,12 +26,22 @@ pub const RAISED_MAX: u64 = 100_000_000;
 
 /// The fuel that a large command has for each of its bytes, from level 10 on.
 const PER_COMMAND_BYTE: u64 = 100;
+/// The factor by which an answer or a webhook has more, because a script parses its JSON itself.
+const MESSAGE_WEIGHT: usize = 10;
 
 /// Returns the fuel of a command with this size, if its module has `limit` and has asked for
 /// `requested`. The usual limit would not pay for checking and storing a command's largest text.
 pub fn of_command(limit: u64, requested: u64, bytes: usize) -> u64 {
     let by_size = PER_COMMAND_BYTE.saturating_mul(bytes as u64);
     limit.max(by_size.min(RAISED_MAX).min(requested))
+}
+
+/// Returns the size with which a job counts in [`of_command`]. Only those count whose size another
+/// service chooses: answers and webhooks.
+pub fn job_bytes(key: &[u8], payload: &[u8]) -> usize {
+    let queue = key.strip_prefix(QUEUED_JOBS).unwrap_or_default();
+    let is_message = [OUTBOX_QUEUES, HOOK_QUEUES].iter().any(|it| queue.starts_with(it.as_bytes()));
+    if is_message { MESSAGE_WEIGHT * payload.len() } else { 0 }
 }
 
 /// Returns the words that follow the error of a command which has used up `limit`.

@@ -27,6 +27,8 @@ pub const WAITING_BYTES_MAX: u64 = 1 << 30;
 
 /// The beginning of the name of the queue in which the answers of an outbox arrive.
 pub const OUTBOX_QUEUES: &str = "outbox.";
+/// The beginning of the name of the queue in which the webhooks of a receiver arrive.
+pub(crate) const HOOK_QUEUES: &str = "hook.";
 
 /// An outbox, as the interface of a module lists it. The layout has the types of its keys and
 /// payloads, as those of its [`queue`](Self::queue).
@@ -66,7 +68,7 @@ codec!(struct HookDeclaration { receiver, headers });
 impl HookDeclaration {
     /// Returns the name of the queue of the webhooks.
     pub fn queue(&self) -> String {
-        format!("hook.{}", self.receiver)
+        format!("{HOOK_QUEUES}{}", self.receiver)
     }
 
     /// Returns the key of the job whose payload is a packed [`Webhook`].

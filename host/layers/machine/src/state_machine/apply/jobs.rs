@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use quorate_wire::errors;
+use quorate_wire::fuel::{job_bytes, of_command};
 
 use super::entry::command_run;
 use super::host::{Host, outcome};
@@ -132,7 +133,11 @@ impl Host<'_> {
         kind: WorkKind,
         series: &mut JobSeries,
     ) -> Result<Result<(), Outcome>, Fault> {
-        let limits = self.registry.limits_of(active);
+        let mut limits = self.registry.limits_of(active);
+        if self.registry.level.has(Feature::FuelBySize) {
+            let requested = active.module.description().limits.fuel;
+            limits.fuel = of_command(limits.fuel, requested, job_bytes(key, payload));
+        }
         let mut run = command_run(&active.module, active.place(), limits, self.tracer.clone());
         series.turn_to(active);
         if let Some(earlier) = series.last_run.take() {

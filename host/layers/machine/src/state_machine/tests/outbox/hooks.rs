@@ -3,7 +3,8 @@
 use quorate_wire::outbound::Webhook;
 
 use super::*;
-use crate::state_machine::{DELIVERY_AGE_US, WorkKind};
+use crate::state_machine::{BESIDE_FUEL_MAX, DELIVERY_AGE_US, WorkKind};
+use crate::types::{ActivationRequest, PlaceCommand};
 
 const DISPUTE: &str = r#"{"type": "dispute", "order": 1}"#;
 
@@ -59,4 +60,26 @@ fn a_hook_takes_no_call_no_other_receiver_and_no_large_body() {
     let large = " ".repeat(BODY_BYTES_MAX) + DISPUTE;
     assert!(refusal(&shop.deliver("payments", 1, &large)).contains("a webhook may have"));
     assert_eq!(shop.order(1), "Charging 0 - 0");
+}
+
+#[test]
+fn a_hook_beside_the_default_module_has_fuel_for_its_bytes() {
+    let runtime = runtime_of(Codegen::Native);
+    let guest = Guest::built(&runtime, "shop-1.0.0.wasm");
+    let Shop { mut cluster, guest, .. } =
+        Shop::before_installation(&Disk::memory(), &runtime, guest);
+    cluster.ready(&guest);
+    let order = PlaceCommand::Activate(ActivationRequest::new(guest.digest(), None));
+    assert_eq!(affected(&cluster.host(order.at(Some(NAME)))), 1);
+
+    let granted = [(1, 2), (2, BODY_BYTES_MAX)].map(|(delivery, bytes)| {
+        let webhook = Webhook { headers: Vec::new(), body: vec![b' '; bytes] };
+        let (module, receiver, delivery) = (NAME.into(), "payments".into(), [delivery; 32]);
+        let deliver =
+            OutboxCommand::Deliver { module, digest: guest.digest(), receiver, delivery, webhook };
+        let command = cluster.client.host(HostCommand::Outbox(deliver));
+        let entry = cluster.log.commands(&[command]);
+        cluster.node.applier.explain(entry).unwrap().unwrap().commands[0].runs[0].granted
+    });
+    assert_eq!(granted, [BESIDE_FUEL_MAX, quorate_wire::fuel::RAISED_MAX]);
 }
