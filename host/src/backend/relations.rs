@@ -437,12 +437,13 @@ fn jobs(view: &MachineView) -> Result<Rows, Failure> {
         let mut jobs = view.parked_jobs(active, JOBS_MAX).map_err(unreadable)?;
         jobs.iter_mut().for_each(|job| job.error = Some(PARKED_JOB_REASON.to_owned()));
         jobs.extend(view.jobs(active, JOBS_MAX).map_err(unreadable)?);
-        all.extend(jobs.into_iter().map(|job| (job, active.name())));
+        let keys = view.job_key_texts(active.name(), &jobs).map_err(unreadable)?;
+        all.extend(jobs.into_iter().zip(keys).map(|(job, key)| (job, key, active.name())));
     }
-    all.sort_by_key(|(job, _)| job.id.due_us);
-    let rows = all.into_iter().map(|(job, module)| {
+    all.sort_by_key(|(job, ..)| job.id.due_us);
+    let rows = all.into_iter().map(|(job, key, module)| {
         vec![
-            job.id.key.escape_ascii().to_string().into(),
+            key.into(),
             format_time(job.id.due_us.cast_signed()).into(),
             job.id.since.0.into(),
             u64::from(job.failures).into(),

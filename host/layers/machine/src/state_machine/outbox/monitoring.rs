@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorate_wire::layout::queue_prefix;
+
 use super::key_text::key_text;
-use crate::state_machine::MachineView;
 use crate::state_machine::layout::Record;
+use crate::state_machine::{Job, MachineView};
 use crate::types::ViewError;
 use crate::wasm::{ReceiverRows, WaitingRequest};
 
@@ -73,16 +75,42 @@ impl MachineView {
 
         // Unlike the active version, the record knows the keys of each outbox that has requests.
         let record = Record::find(&state, module)?.unwrap_or_default();
-        let queues = record.extension.map(|extension| extension.queues).unwrap_or_default();
         let mut requests = Vec::new();
         for (_, id) in ids.iter().take(rows_max) {
             let Some(request) = rows.find(&state, id)? else { continue };
-            let queue_name = request.outbox.queue();
-            let queue = queues.iter().find(|queue| queue.name == queue_name);
-            let key = queue.and_then(|queue| key_text(&record.nodes, queue.key, &request.key));
-            let key = key.unwrap_or_else(|| format!("0x{}", hex::encode(&request.key)));
+            let key = queue_key_text(&record, &request.outbox.queue(), &request.key);
             requests.push((self.registry().holds.with_doubt(request), key));
         }
         Ok(requests)
     }
+
+    /// Returns the keys of a module's jobs as text. A job in a queue, such as an answer, has the
+    /// name of its queue and the values of its key.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn job_key_texts(&self, module: &str, jobs: &[Job]) -> Result<Vec<String>, ViewError> {
+        let record = Record::find(&self.overlay(), module)?.unwrap_or_default();
+        let queues = record.extension.as_ref().map_or(&[][..], |extension| &extension.queues[..]);
+        let text = |job: &Job| {
+            for queue in queues {
+                if let Some(key) = job.id.key.strip_prefix(&queue_prefix(&queue.name)[..]) {
+                    return format!(
+                        "{}: {}",
+                        queue.name,
+                        queue_key_text(&record, &queue.name, key)
+                    );
+                }
+            }
+            job.id.key.escape_ascii().to_string()
+        };
+        Ok(jobs.iter().map(text).collect())
+    }
+}
+
+fn queue_key_text(record: &Record, name: &str, key: &[u8]) -> String {
+    let mut queues = record.extension.iter().flat_map(|extension| &extension.queues);
+    let queue = queues.find(|queue| queue.name == name);
+    let text = queue.and_then(|queue| key_text(&record.nodes, queue.key, key));
+    text.unwrap_or_else(|| format!("0x{}", hex::encode(key)))
 }

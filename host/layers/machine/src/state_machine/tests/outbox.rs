@@ -312,6 +312,7 @@ fn the_answer_of_a_failing_handler_stays_as_a_job_within_its_limit_and_keeps_its
     let view = shop.view();
     let job = view.jobs(view.active().unwrap(), 9).unwrap().remove(0);
     assert_eq!((job.failures, job.payload.len() / BODY_BYTES_MAX), (1, 1));
+    assert_eq!(view.job_key_texts(NAME, &[job]).unwrap(), ["outbox.charges: 1"]);
     let [again] = shop.cluster.run([module(&shop.guest, "CALL buy(1, 500)")]);
     assert!(refusal(&again).contains("still has a request with this key"), "{again:?}");
 }
