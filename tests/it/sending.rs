@@ -194,6 +194,26 @@ fn a_purchase_is_charged_beside_a_silent_receiver_and_its_answer_outlives_a_stop
 }
 
 #[test]
+fn a_charge_does_not_wait_for_the_lease_of_a_killed_leader() {
+    let dir = crate::folder();
+    let (provider, receivers) = Provider::start(dir.path());
+
+    // The lease outlasts the limit for which this test waits.
+    let text = fs::read_to_string(&receivers).expect("it is written");
+    fs::write(&receivers, text.replace(&format!("{TIMEOUT_S}s"), "10m")).expect("a test may write");
+    let mut cluster = start_shop(dir.path(), 3, &receivers);
+    let [leader, at, _] = cluster.leader_and_followers();
+    let (client, silence) = (cluster.frontends[at].mariadb(), provider.charge_answers.write());
+    buy(&client, 0..1);
+    eventually("the charge arrives", || (provider.charges() == 1).then_some(()));
+
+    cluster.frontends[leader].kill();
+    drop(silence);
+    await_orders(&client, 1, "state = 'Paid' AND answers = 1");
+    assert_eq!(provider.charges(), 1);
+}
+
+#[test]
 fn killed_leaders_and_a_restore_charge_nobody_twice_and_store_no_secret() {
     const ORDERS: usize = 2000;
     const TOGETHER: usize = 200;

@@ -12,14 +12,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use self::steps::{Attempt, Claim, FINISH_PERMITS, Route, StepEnd};
 use crate::cluster::Cluster;
 use crate::cluster::due::now_us;
 use crate::state_machine::{MachineView, OutboxCursor, ReceiverBacklog};
-use crate::types::{AttemptResult, CLAIM_REQUESTS_MAX, ClaimId, ViewError};
+use crate::types::{AttemptResult, CLAIM_REQUESTS_MAX, ClaimId, NodeId, ViewError};
 
 /// The number of one receiver's answers that wait for their `Finish`, from which on none of its
 /// requests is claimed.
@@ -28,6 +28,12 @@ const WAITING_ANSWERS_MAX: usize = 512;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause between an entry and the next look, while no active module has an outbox.
 const NO_OUTBOX_PAUSE: Duration = Duration::from_millis(100);
+/// The time in which a former leader must answer a new one, or else it counts as gone.
+const SUCCESSION_PAUSE: Duration = Duration::from_millis(500);
+/// The silence after which it counts as gone later on.
+const SILENCE_MAX: Duration = Duration::from_secs(3);
+/// The number of a lane's claims that a new leader looks at. Any others wait for their expiry.
+const INHERITED_CLAIMS_MAX: usize = 2048;
 
 /// The background task that claims, sends and finishes requests.
 pub struct RequestSender {
@@ -36,6 +42,10 @@ pub struct RequestSender {
     last_claim: u64,
     steps: JoinSet<StepEnd>,
     finish_room: Arc<Semaphore>,
+    /// The last leader other than this frontend.
+    former_leader: Option<NodeId>,
+    /// The last term in which this frontend has led, and the time of its first look in it.
+    led_since: (u64, Instant),
 }
 
 /// The sender's work for one module and one receiver.
@@ -43,6 +53,8 @@ pub struct RequestSender {
 struct Lane {
     cursor: OutboxCursor,
     last_claim: u64,
+    /// The last term in which the claims of former leaders were ended.
+    inherited_term: u64,
     /// The number of requests in the claim that is being proposed.
     claiming: usize,
     /// The number of requests in flight.
@@ -70,7 +82,15 @@ impl RequestSender {
     /// Creates the task.
     pub fn new(cluster: Cluster) -> Self {
         let finish_room = Arc::new(Semaphore::new(FINISH_PERMITS));
-        Self { cluster, lanes: BTreeMap::new(), last_claim: 0, steps: JoinSet::new(), finish_room }
+        Self {
+            cluster,
+            lanes: BTreeMap::new(),
+            last_claim: 0,
+            steps: JoinSet::new(),
+            finish_room,
+            former_leader: None,
+            led_since: (0, Instant::now()),
+        }
     }
 
     /// Runs until it is dropped, or until [`Cluster::stop_sending`] returns.
@@ -88,6 +108,11 @@ impl RequestSender {
             applied.mark_unchanged();
             let (term, may_claim) = {
                 let known = leadership.borrow_and_update();
+                if let Some(leader) = &known.leader
+                    && leader.id != cluster.node().id()
+                {
+                    self.former_leader = Some(leader.id);
+                }
                 (known.term, known.is_leader && !is_stopping)
             };
             let pause = if may_claim { self.look(term).await } else { LOOK_INTERVAL };
@@ -117,13 +142,17 @@ impl RequestSender {
 
     /// Begins all work that is due. Returns the time until more may be due without a new entry.
     async fn look(&mut self, term: u64) -> Duration {
+        if self.led_since.0 != term {
+            self.led_since = (term, Instant::now());
+        }
         let backlogs = read(&self.cluster, MachineView::receiver_backlogs).await;
         let route_of = |ReceiverBacklog { module, receiver, .. }| Route { module, receiver };
         let mut routes: Vec<Route> = backlogs.into_iter().flatten().map(route_of).collect();
 
         // Modules that share a receiver take turns at its slots.
         routes.sort_by_key(|route| self.lanes.get(route).map(|lane| lane.last_claim));
-        let mut pause = LOOK_INTERVAL;
+        let is_new = self.led_since.1.elapsed() < SUCCESSION_PAUSE;
+        let mut pause = if is_new { SUCCESSION_PAUSE } else { LOOK_INTERVAL };
         for route in routes {
             pause = pause.min(self.serve(route, term).await.unwrap_or(LOOK_INTERVAL));
         }
@@ -138,6 +167,7 @@ impl RequestSender {
         let receiver = receiver.map_err(|error| format!("{error:#}"));
         let requests_max = receiver.as_ref().map_or(CLAIM_REQUESTS_MAX, |it| it.requests_max);
         let room = self.room(&route.receiver, requests_max);
+        let is_former_leader_gone = self.is_former_leader_gone();
         let lane = self.lanes.entry(route.clone()).or_default();
         if room == 0 || lane.claiming > 0 || cluster.node().proposer().is_full() {
             return None;
@@ -155,8 +185,20 @@ impl RequestSender {
             let found = view.due_requests((&module, &name), &mut cursor, now_us, room);
             found.map(|found| (found, cursor))
         };
-        let (found, cursor) = read(&cluster, find).await?;
+        let (mut found, cursor) = read(&cluster, find).await?;
         lane.cursor = cursor;
+
+        // A repeatable request need not wait for the lease of a frontend that is gone.
+        if is_former_leader_gone && lane.inherited_term != term {
+            let Route { module, receiver: name } = route.clone();
+            let find = move |view: &MachineView| {
+                view.inherited_claims((&module, &name), term, INHERITED_CLAIMS_MAX)
+            };
+            if let Some(claims) = read(&cluster, find).await.flatten() {
+                lane.inherited_term = term;
+                found.expired.extend(claims);
+            }
+        }
 
         for (id, claim) in found.expired {
             // An open attempt has its own result, even if that is late.
@@ -175,6 +217,16 @@ impl RequestSender {
         let claim = Claim { route, id: ClaimId { term, number: self.last_claim }, receiver };
         self.steps.spawn(claim.make(cluster, found.due));
         None
+    }
+
+    /// Returns whether no other frontend is likely to report a result. One that lives must get its
+    /// time, because a repetition casts doubt on a request, and then no refusal is final.
+    fn is_former_leader_gone(&self) -> bool {
+        let is_silent = |former: NodeId| {
+            let status = self.cluster.node().status();
+            status.heard.get(&former).is_none_or(|silence| *silence >= SILENCE_MAX)
+        };
+        self.led_since.1.elapsed() >= SUCCESSION_PAUSE && self.former_leader.is_none_or(is_silent)
     }
 
     /// Returns the number of requests that the next claim for a receiver may have.

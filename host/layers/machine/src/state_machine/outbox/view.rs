@@ -5,9 +5,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_wire::outbound::OutboundRequest;
 
-use crate::state_machine::{MachineView, keys, rows};
-use crate::types::{ClaimId, Lsn, Range, ViewError};
-use crate::wasm::{OutboxRows, ReceiverRows, WaitingRequest};
+use crate::state_machine::{MachineView, rows};
+use crate::types::{ClaimId, Lsn, ViewError};
+use crate::wasm::{ReceiverRows, WaitingRequest};
 
 /// The requests of one module that wait for one receiver.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -165,24 +165,35 @@ impl MachineView {
         }
     }
 
-    /// Returns the requests of a module without their contents, by outbox and key. `after` is the
-    /// id of the last one that the caller has.
+    /// Returns the claims of earlier terms on requests that may be repeated, among the first
+    /// `rows_max` in flight. Returns `None` until an entry of `term` is applied, while the outboxes
+    /// are held, and while the module is inactive.
     ///
     /// # Errors
     /// Fails if storage cannot be read.
-    pub fn waiting_requests(
+    pub fn inherited_claims(
         &self,
-        module: &str,
-        after: Option<&[u8]>,
+        (module, receiver): (&str, &str),
+        term: u64,
         rows_max: usize,
-    ) -> Result<Vec<WaitingRequest>, ViewError> {
-        let Some(outbox) = self.registry().outbox_rows(module) else { return Ok(Vec::new()) };
-        let first = after.map(|id| [id, &[0]].concat()).unwrap_or_default();
-        let low = outbox.key(OutboxRows::REQUESTS, &first);
-        let high = keys::end(&outbox.key(OutboxRows::REQUESTS, &[]));
-        let range = Range { low: &low, high: &high, reverse: false };
-        let pairs = self.overlay().scan(range, rows_max, usize::MAX)?.pairs;
-        let holds = &self.registry().holds;
-        pairs.iter().map(|(key, row)| Ok(holds.with_doubt(rows::unpack(key, row)?))).collect()
+    ) -> Result<Option<Vec<(Bytes, ClaimId)>>, ViewError> {
+        let Some(rows) = self.registry().outbox_rows(module) else { return Ok(None) };
+        let is_current = self.log_id().is_some_and(|id| id.leader_id.term == term);
+        if !is_current || self.are_outboxes_held() || self.module(Some(module)).is_none() {
+            return Ok(None);
+        }
+
+        let (state, mut claims) = (self.overlay(), Vec::new());
+        let kind = (ReceiverRows::Claimed, receiver);
+        for (_, id) in rows.sorted(&state, kind, 0..u64::MAX, rows_max)? {
+            if let Some(request) = rows.find(&state, &id)?
+                && let Some(claim) = request.claim
+                && claim.term != term
+                && request.outbox.repeat_hours > 0
+            {
+                claims.push((id, claim));
+            }
+        }
+        Ok(Some(claims))
     }
 }

@@ -115,8 +115,16 @@ impl Shop {
         self.cluster.run([Action::Clock(command)]);
     }
 
+    /// Returns the first hundred requests, by outbox and key.
     fn waiting(&self) -> Vec<WaitingRequest> {
-        self.view().waiting_requests(NAME, None, 100).unwrap()
+        let (view, mut all) = (self.view(), Vec::new());
+        for backlog in view.receiver_backlogs().unwrap() {
+            let requests = view.next_requests(NAME, &backlog.receiver, 10_000).unwrap();
+            all.extend(requests.into_iter().map(|(request, _)| request));
+        }
+        all.sort_by_cached_key(WaitingRequest::id);
+        all.truncate(100);
+        all
     }
 
     fn due(&self, receiver: &str, cursor: &mut OutboxCursor) -> DueRequests {
@@ -284,6 +292,21 @@ fn an_expired_claim_is_found_and_its_late_result_does_nothing() {
 }
 
 #[test]
+fn a_new_leader_inherits_only_the_claims_on_repeatable_requests() {
+    let mut shop = Shop::with_receipt();
+    shop.call("buy(2, 500)");
+    let requests = Vec::from_iter(shop.waiting().iter().map(WaitingRequest::id));
+    let (charge, term) = (requests[0].clone(), shop.view().log_id().unwrap().leader_id.term);
+    let claim = ClaimId { term: term - 1, number: 1 };
+    shop.run(OutboxCommand::Claim { module: NAME.into(), requests, claim, lease_us: LEASE_US });
+
+    let inherited = |to, term| shop.view().inherited_claims((NAME, to), term, 9).unwrap();
+    assert_eq!(inherited("payments", term), Some(vec![(charge, claim)]));
+    assert_eq!(inherited("mail", term), Some(Vec::new()));
+    assert_eq!(inherited("payments", term + 1), None, "further claims may still be applied");
+}
+
+#[test]
 fn each_receiver_has_its_own_due_requests_and_backlog() {
     let mut shop = Shop::with_receipt();
     shop.cluster.log.time_us += 5 * SECOND_US;
@@ -297,8 +320,6 @@ fn each_receiver_has_its_own_due_requests_and_backlog() {
         (backlog.receiver, backlog.requests, age.unwrap().as_secs())
     });
     assert_eq!(Vec::from_iter(backlogs), [("mail".into(), 1, 5), ("payments".into(), 3, 0)]);
-    let after = shop.waiting()[1].id();
-    assert_eq!(view.waiting_requests(NAME, Some(&after[..]), 9).unwrap(), shop.waiting()[2..]);
 }
 
 #[test]
