@@ -44,7 +44,7 @@ EVERYTHING = INGRESS | {
     "httpHosts": ["catalog.test"],
     "storageKeys": {"values": {"AWS_ENDPOINT_URL": "http://127.0.0.1:1", "AWS_ALLOW_HTTP": True}},
     "engineKeys": {"text": "[read s3://bucket]\ns3.access-key-id = a\n"},
-    "webhooks": {"text": "# No receivers yet.\n"},
+    "receivers": {"text": "# No receivers yet.\n"},
     "tls": {"existingSecret": "certificate", "clientCASecret": "clients"},
     "backups": {"location": "file:///backups"},
     "config": {"client_mem_limit": 2147483648, "sys_log_to_console": False},
@@ -212,7 +212,7 @@ class Chart(unittest.TestCase):
         self.refuses("different hosts", **INGRESS | {"publicCatalogUrl": "https://lake.test:8443/"})
         self.refuses("publicConsoleUrl", publicConsoleUrl="lake.test")
         # With --reuse-values, a release of an older chart has none of these values.
-        self.install(**dict.fromkeys(INGRESS), webhooks=None)
+        self.install(**dict.fromkeys(INGRESS), receivers=None)
         self.assertRaisesRegex(Refused, "NotFound", self.get, "ingress")
 
     def first_module(self) -> str | None:
@@ -304,7 +304,8 @@ class Chart(unittest.TestCase):
         self.refuses("the chart sets this key", config={"root_password_file": ""})
         self.refuses("sys_log_level", config={"sys_log_level": "info\ntls = off"})
         self.refuses("set either", engineKeys={"text": "a", "existingSecret": "b"})
-        self.refuses("set either", webhooks={"text": "a", "existingSecret": "b"})
+        self.refuses("set either", receivers={"text": "a", "existingSecret": "b"})
+        self.refuses("set either", receivers={"text": "a"}, webhooks={"text": "b"})
         self.refuses("set either", tls={"caSecret": "a", "existingSecret": "b"})
         self.refuses("could not read /metrics", metrics={"serviceMonitor": {"enabled": True}})
 
@@ -319,8 +320,8 @@ class Chart(unittest.TestCase):
         self.assertEqual(conf["sys_log_to_console"], "false")
         keys = self.secret("quorate-keys", "storage.keys")
         self.assertEqual(keys, "AWS_ALLOW_HTTP=true\nAWS_ENDPOINT_URL=http://127.0.0.1:1\n")
-        self.assertEqual(conf["lake_webhooks_file"], "/etc/quorate/secrets/webhooks.conf")
-        self.assertEqual(self.secret("quorate-keys", "webhooks.conf"), "# No receivers yet.\n")
+        self.assertEqual(conf["receivers_file"], "/etc/quorate/secrets/receivers.conf")
+        self.assertEqual(self.secret("quorate-keys", "receivers.conf"), "# No receivers yet.\n")
         wanted = self.get("servicemonitor")["spec"]["selector"]["matchLabels"].items()
         self.assertLessEqual(
             wanted, self.get("service", "quorate-peers")["metadata"]["labels"].items()

@@ -79,13 +79,14 @@ engineKeys:
   existingSecret: ""
   key: engine.keys
 
-# The receivers of webhooks: docs/use/events.md. A change needs no restart.
-webhooks:
+# The services that modules and webhooks call: docs/reference/settings.md. A change needs no
+# restart. `webhooks` is another name of this value, whose default `key` is webhooks.conf.
+receivers:
   # The text of the file.
   text: ""
   # Or a Secret whose entry `key` has that text.
   existingSecret: ""
-  key: webhooks.conf
+  key: receivers.conf
 
 # Permits clients without TLS, and a root without a password.
 insecure: false

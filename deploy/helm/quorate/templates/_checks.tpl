@@ -53,8 +53,8 @@
 {{- if and .Values.engineKeys.text .Values.engineKeys.existingSecret -}}
   {{- fail "set either engineKeys.text or engineKeys.existingSecret" -}}
 {{- end -}}
-{{- if and (.Values.webhooks).text (.Values.webhooks).existingSecret -}}
-  {{- fail "set either webhooks.text or webhooks.existingSecret" -}}
+{{- if gt (len (compact (list (.Values.receivers).text (.Values.receivers).existingSecret (.Values.webhooks).text (.Values.webhooks).existingSecret))) 1 -}}
+  {{- fail "set either text or existingSecret, in either receivers or webhooks" -}}
 {{- end -}}
 {{- if and .Values.tls.caSecret .Values.tls.existingSecret -}}
   {{- fail "set either tls.caSecret or tls.existingSecret" -}}

@@ -103,8 +103,11 @@ labels:
 {{- if or .Values.engineKeys.text .Values.engineKeys.existingSecret -}}
   {{- $_ := set $keys "engine_keys_file" "/etc/quorate/secrets/engine.keys" -}}
 {{- end -}}
-{{- if or (.Values.webhooks).text (.Values.webhooks).existingSecret -}}
-  {{- $_ := set $keys "lake_webhooks_file" "/etc/quorate/secrets/webhooks.conf" -}}
+{{- range $name := list "receivers" "webhooks" -}}
+  {{- $given := get $.Values $name | default dict -}}
+  {{- if or $given.text $given.existingSecret -}}
+    {{- $_ := set $keys "receivers_file" (printf "/etc/quorate/secrets/%s.conf" $name) -}}
+  {{- end -}}
 {{- end -}}
 {{- if .Values.backups.location -}}
   {{- $_ := set $keys "backup_location" .Values.backups.location -}}

@@ -32,7 +32,7 @@ data:
   ca.crt: {{ dig "data" "ca.crt" (b64enc $ca.Cert) $kept | quote }}
   ca.key: {{ dig "data" "ca.key" (b64enc $ca.Key) $kept | quote }}
 {{- end }}
-{{- if or .Values.storageKeys.values .Values.engineKeys.text (.Values.webhooks).text }}
+{{- if or .Values.storageKeys.values .Values.engineKeys.text (.Values.receivers).text (.Values.webhooks).text }}
 ---
 apiVersion: v1
 kind: Secret
@@ -48,6 +48,9 @@ data:
   {{- end }}
   {{- with .Values.engineKeys.text }}
   engine.keys: {{ b64enc . | quote }}
+  {{- end }}
+  {{- with (.Values.receivers).text }}
+  receivers.conf: {{ b64enc . | quote }}
   {{- end }}
   {{- with (.Values.webhooks).text }}
   webhooks.conf: {{ b64enc . | quote }}

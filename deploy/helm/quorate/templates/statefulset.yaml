@@ -184,7 +184,7 @@ spec:
               - secret:
                   name: {{ .Values.clusterSecret.existingSecret | default (print $name "-cluster") | quote }}
                   items: [{key: {{ quote .Values.clusterSecret.key }}, path: tls/cluster.secret}]
-              {{- range $file, $keys := dict "storage.keys" .Values.storageKeys "engine.keys" .Values.engineKeys "webhooks.conf" (.Values.webhooks | default dict) }}
+              {{- range $file, $keys := dict "storage.keys" .Values.storageKeys "engine.keys" .Values.engineKeys "receivers.conf" (.Values.receivers | default dict) "webhooks.conf" (.Values.webhooks | default dict) }}
               {{- if $keys.existingSecret }}
               - secret:
                   name: {{ quote $keys.existingSecret }}
