@@ -116,7 +116,7 @@ impl Receiver {
                 self.url = Some(url);
             }
             "token" => self.add_header("authorization", &format!("Bearer {value}"), true)?,
-            // Neither its name nor its value tells whether a header is secret, so there is no default.
+            // Neither name nor value tells whether a header is secret, so there is no default.
             "secret_header" | "public_header" => {
                 let (header, value) = value.split_once(':').context("write Name: value")?;
                 self.add_header(header.trim(), value.trim(), name == "secret_header")?;
@@ -197,7 +197,7 @@ impl Receiver {
         Ok(())
     }
 
-    /// Returns whether a parameter, or a value without a name, may have a secret. The name is in lower case.
+    /// Returns whether a value may be a secret. The name is in lower case, or empty.
     fn seems_secret(&self, name: &str, value: &str) -> bool {
         let is_long = value.len() >= SECRET_BYTES_MIN && !name.contains("version");
         let is_public = self.public_ids.iter().any(|id| id == value);

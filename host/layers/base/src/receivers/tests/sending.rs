@@ -218,7 +218,8 @@ async fn retry_after_has_seconds_or_a_date() {
 async fn an_echo_has_no_secret_and_keeps_all_else() {
     let basic = STANDARD.encode("user:pass/word+1");
     let rest = format!(
-        "/v1/T0inThePath99?sig=inTheQuery7&format=json\nsecret_header = Authorization: Basic {basic}\n\
+        "/v1/T0inThePath99?sig=inTheQuery7&format=json\n\
+         secret_header = Authorization: Basic {basic}\n\
          secret_header = X-Pin: k3y/of\"the+header\npublic_header = Accept: application/json\n\
          secret = {OLD_SECRET}\nsignature = github\nsignature_secret = 4TheWebhooksThatComeIn"
     );
