@@ -46,6 +46,22 @@ fn the_harness_shows_requests_and_gives_answers_and_webhooks() {
 }
 
 #[test]
+fn the_sdk_has_the_same_limits_as_the_host() {
+    use quorate_wire::{fuel, outbound};
+
+    let weight = fuel::job_bytes(b"\xffqueue:hook.a:", &[0]);
+    for (file, line) in [
+        ("src/outbox.ts", format!("REPEAT_HOURS_MAX = {};", outbound::REPEAT_HOURS_MAX)),
+        ("testing/harness.ts", format!("BYTE_FUEL = {};", fuel::of_command(0, u64::MAX, 1))),
+        ("testing/harness.ts", format!("MESSAGE_WEIGHT = {weight};")),
+    ] {
+        let path = xtask::workspace().join("guest-sdk/typescript").join(file);
+        let text = fs::read_to_string(path).expect("the SDK has the file");
+        assert!(text.contains(&line), "{file} lacks {line}");
+    }
+}
+
+#[test]
 fn a_service_without_an_outbox_keeps_its_cluster_version() {
     let dir = crate::folder();
     let project = TypeScriptProject::new(&dir.path().join("tasks"), "tasks");

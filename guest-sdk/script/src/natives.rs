@@ -55,6 +55,7 @@ pub static NATIVES: &[Native] = &[
     (c"trace", 2, trace_line),
     (c"encodeText", 1, |it| Value::of_bytes(it[0].shown()?.as_bytes())),
     (c"decodeText", 2, decode_text),
+    (c"parseJson", 1, |it| Value::of_json(it[0].bytes().unwrap_or_default())),
     (c"clone", 1, |it| it[0].deep_copy()),
     (c"abort", 1, |it| engine::abort(&it[0].shown()?)),
 ];

@@ -243,8 +243,10 @@ impl<M: Machine> Harness<M> {
         self.lsn += 1;
         let (context, command_bytes) = match &work {
             Work::Command(command) => (self.context(), command.len()),
-            Work::Job(_) | Work::Given(_) => {
-                (Context { caller: Caller::HOST, ..self.context() }, 0)
+            Work::Job(_) => (Context { caller: Caller::HOST, ..self.context() }, 0),
+            Work::Given(job) => {
+                let bytes = quorate_wire::fuel::job_bytes(&job.key, &job.payload);
+                (Context { caller: Caller::HOST, ..self.context() }, bytes)
             }
         };
         // Keeps what the test has written directly to the store.

@@ -44,6 +44,7 @@ interface Host {
   trace(level: number, text: string): void;
   encodeText(text: string): Uint8Array;
   decodeText(bytes: Uint8Array, isFatal: boolean): string;
+  parseJson(bytes: Uint8Array): unknown;
   clone(value: unknown): unknown;
   /** Ends the call, in a way that no `catch` can stop. */
   abort(message: string): never;

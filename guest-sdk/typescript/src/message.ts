@@ -1,6 +1,11 @@
 // The headers and the body of requests, answers and webhooks. The harness uses this file too, so it
 // must not import the runtime.
 
+import type { host } from "./host.ts";
+
+/** The runtime parses bytes for less fuel than text. The harness has no runtime. */
+const runtime = (globalThis as { __quorate?: typeof host }).__quorate;
+
 /** The headers and the body of a message that you write. Give `json` or `body`, or neither. */
 export type Content = { readonly headers?: Readonly<Record<string, string>> } & (
   | { readonly json?: unknown; readonly body?: never }
@@ -26,6 +31,11 @@ export class Message<Name extends string = string> {
 
   /** Parses the body. Throws a `SyntaxError` if it is no JSON. */
   json(): unknown {
+    try {
+      if (runtime) return runtime.parseJson(this.body);
+    } catch {
+      // The text has no byte order mark and no invalid bytes, so it may still be JSON.
+    }
     return JSON.parse(this.text());
   }
 }

@@ -29,6 +29,8 @@ const INDEX_STEP_ROWS = 256;
 const [DEFAULT_FUEL, BESIDE_FUEL] = [100_000_000, 10_000_000];
 /** A large command has this fuel for each of its bytes, up to the default of a service. */
 const COMMAND_BYTE_FUEL = 100;
+/** The factor by which an answer or a webhook has more. */
+const MESSAGE_WEIGHT = 10;
 
 const HOST: User = { id: 0n, name: "", roles: [], privileges: "all" };
 const ROOT: User = { id: 1n, name: "root", roles: [], privileges: "all" };
@@ -362,10 +364,12 @@ export class Harness<Exports = AnyCalls> {
   }
 
   #runJob(key: string, payload: Uint8Array): void {
-    this.#runEntry(HOST, (instance) => {
+    const run = (instance: Instance): void => {
       this.#store.setJob(key, undefined);
       instance.runJob(bytesOf(key), payload);
-    });
+    };
+    const isMessage = /^\xffqueue:(outbox|hook)\./.test(key);
+    this.#runEntry(HOST, run, isMessage ? MESSAGE_WEIGHT * payload.length : 0);
   }
 
   /** Runs a command or a job at the next LSN. Watched queries see the states before and after. */

@@ -33,7 +33,6 @@ test("requests wait by outbox and key, with their methods, headers and bodies", 
 
 test("the handler gets the key, the payload and each kind of answer, once", () => {
   const app = courier();
-  app.fuelLimit = Infinity;
   for (const number of [1, 2, 3, 4, 5]) send(app, number);
   const [first, second, third, fourth, fifth] = app.requests();
   app.answer(first, { status: 202, headers: { ETag: "e" }, body: "é" });
@@ -96,6 +95,13 @@ test("a hook gets the body, and only the headers that it has chosen", () => {
   const app = courier();
   app.webhook("post", { headers: { "X-EVENT": "push", other: "o" }, json: { price: 1.5 } });
   assert.deepEqual(seen(app), [["push", { "x-event": "push" }, { price: 1.5 }]]);
+
+  // The largest body is usable with the default fuel.
+  const charge = { id: "ch_3MmlLrLkdIwHu7ix0snN0B15", cents: 1200, paid: true, name: "Zoë" };
+  const count = Math.floor((BODY_BYTES_MAX - 1) / Buffer.byteLength(`${JSON.stringify(charge)},`));
+  app.webhook("ledger", { json: Array(count).fill(charge) });
+  app.webhook("ledger", { body: "\ufeff[1]" });
+  assert.deepEqual(seen(app).slice(1), [count, 1]);
 
   const body = "x".repeat(BODY_BYTES_MAX + 1);
   assert.throws(() => app.webhook("post", { body }), { error: "TOO_LARGE" });

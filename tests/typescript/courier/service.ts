@@ -25,6 +25,8 @@ app.hook("post", { headers: ["X-Event"] }, (webhook) => {
   seen.publish(JSON.stringify([webhook.headers["x-event"], webhook.headers, webhook.json()]));
 });
 
+app.hook("ledger", {}, (webhook) => seen.publish(`${(webhook.json() as unknown[]).length}`));
+
 /** `request` is JSON, so that a test can also send what does not compile. */
 export const send = app.command(
   "send",

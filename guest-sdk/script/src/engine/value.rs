@@ -131,6 +131,18 @@ impl Value {
         }))
     }
 
+    /// Parses JSON in UTF-8. `JSON.parse` would need a string, and convert that back first.
+    pub fn of_json(mut bytes: Vec<u8>) -> Caught<Self> {
+        // QuickJS reads the zero after the end.
+        let length = bytes.len();
+        bytes.push(0);
+        Self::checked(quickjs!(JS_ParseJSON(
+            bytes.as_ptr().cast(),
+            length as _,
+            c"<input>".as_ptr()
+        )))
+    }
+
     pub fn of_bytes(bytes: &[u8]) -> Caught<Self> {
         Self::checked(quickjs!(JS_NewUint8ArrayCopy(bytes.as_ptr(), bytes.len() as _)))
     }
