@@ -76,6 +76,13 @@ impl Host<'_> {
         self.put(keys::LEVEL, to.pack());
         self.registry.level = to;
         self.raise_accounts(from, to);
+
+        // A restore at an earlier level could store no hold, so a copy would send from now on.
+        let is_restored = self.registry.cluster.is_some_and(|(_, generation)| generation.0 > 1);
+        if is_restored && !from.has(Feature::Outboxes) && to.has(Feature::Outboxes) {
+            self.registry.holds.hold_outboxes(None);
+            self.put(keys::HOLDS, self.registry.holds.pack());
+        }
         Ok(1)
     }
 }

@@ -148,3 +148,24 @@ fn the_first_outbox_after_a_restore_is_held_but_its_requests_are_not_in_doubt() 
     shop.exhaust(&status(200));
     assert_eq!(shop.order(1), "Paid 1 200 0");
 }
+
+#[test]
+fn a_cluster_that_was_restored_at_an_earlier_level_is_held_when_its_level_rises() {
+    let (runtime, earlier) = (shop_runtime(), Level(Level::TENTH.0 - 1));
+    let mut cluster = Cluster::empty_on(&Disk::memory(), &runtime);
+    cluster.push(voters(&[1]));
+    cluster.host(found());
+    cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
+    cluster.host(HostCommand::ChangeEpoch { from: Level::FIRST, to: earlier });
+    let mut shop = Shop { cluster, guest: native_guest(&runtime, "first"), claims: 0 };
+    shop.restore(1);
+    assert!(!shop.view().are_outboxes_held());
+
+    let node = NodeId(shop.cluster.log.lsn().0);
+    shop.cluster.push(voters(&[node.0]));
+    shop.cluster.host(HostCommand::AnnounceEpochs { node, epochs: Levels::KNOWN });
+    let raise = HostCommand::ChangeEpoch { from: earlier, to: Level::NEWEST };
+    assert_eq!(affected(&shop.cluster.host(raise)), 1);
+    assert!(shop.view().are_outboxes_held());
+    shop.resume();
+}
