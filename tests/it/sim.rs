@@ -127,7 +127,7 @@ fn jobs_that_share_entries_run_once_although_leaders_are_killed() {
 }
 
 #[test]
-fn each_answer_of_a_bad_receiver_is_handled_once_through_kills_cuts_and_swaps() {
+fn each_answer_of_a_bad_receiver_is_handled_once_through_kills_cuts_swaps_and_restores() {
     reach(Scenario::Shop);
 }
 
@@ -140,6 +140,8 @@ fn the_shop_keeps_its_promises_over_many_seeds_and_each_check_finds_its_defect()
         (Mutation::KeptAnswer, "a handler has not run once"),
         (Mutation::UndoubtedAttempt, "a request that is not repeatable arrives twice"),
         (Mutation::ChangingKey, "an effect has two keys"),
+        (Mutation::UnheldRestore, "arrives before the operator resumes"),
+        (Mutation::UndoubtedRestore, "not repeatable arrives twice"),
     ] {
         let is_found = (1..=SCENARIO_SEEDS).any(|seed| {
             let arguments = Variant { mutate: Some(mutation), ..variant }.arguments(seed);

@@ -24,11 +24,16 @@ use super::world::{FOUNDING_MS, World};
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl World {
-    /// Founds the cluster on the first host, registers the others and waits until all vote. Returns
-    /// false after a violation.
+    /// Founds the cluster. Returns false after a violation.
     pub(super) fn found(&mut self) -> bool {
-        let hosts = self.plan.hosts;
         let first = founder(self.context.dice.next());
+        self.start_cluster(first)
+    }
+
+    /// Starts the only frontend of a cluster on the first host, registers the others and waits
+    /// until all vote. Returns false after a violation.
+    pub(super) fn start_cluster(&mut self, first: Identity) -> bool {
+        let hosts = self.plan.hosts;
         self.hosts[0].disk.stamp(first);
         {
             let mut oracle = self.oracle.lock();
@@ -66,11 +71,12 @@ impl World {
     }
 }
 
-/// Waits until the first frontend has founded the cluster and activated the module, then registers
-/// the others. Returns their ids.
+/// Waits until the first frontend leads and has activated the module, then registers the others.
+/// Returns their ids.
 async fn register(running: Running, hosts: usize) -> Result<Vec<NodeId>, Failure> {
     let cluster = &running.cluster;
-    while cluster.machine().view().active().is_none() {
+    let leads = || cluster.node().watch().borrow().is_leader;
+    while cluster.machine().view().active().is_none() || !leads() {
         sleep(Duration::from_millis(1)).await;
     }
     let mut ids = Vec::new();

@@ -62,6 +62,7 @@ mod promptness;
 mod provider;
 mod queries;
 pub mod release;
+mod restore;
 mod scenario;
 mod shrinking;
 mod slowness;

@@ -101,6 +101,10 @@ pub enum Mutation {
     UndoubtedAttempt,
     /// The idempotency key of a request depends on the leader's term.
     ChangingKey,
+    /// A restore does not hold the outboxes.
+    UnheldRestore,
+    /// After a restore, a waiting request counts as one that has never left.
+    UndoubtedRestore,
 }
 
 impl Mutation {
@@ -128,6 +132,8 @@ impl Mutation {
             Self::KeptAnswer => Some(Repair::SpentAnswers),
             Self::UndoubtedAttempt => Some(Repair::DoubtedAttempts),
             Self::ChangingKey => Some(Repair::LastingKeys),
+            Self::UnheldRestore => Some(Repair::HeldRestores),
+            Self::UndoubtedRestore => Some(Repair::DoubtedRestores),
             _ => None,
         }
     }
@@ -135,7 +141,11 @@ impl Mutation {
     /// Returns the scenario without which the defect cannot show.
     pub(super) fn scenario(self) -> Option<Scenario> {
         match self {
-            Self::KeptAnswer | Self::UndoubtedAttempt | Self::ChangingKey => Some(Scenario::Shop),
+            Self::KeptAnswer
+            | Self::UndoubtedAttempt
+            | Self::ChangingKey
+            | Self::UnheldRestore
+            | Self::UndoubtedRestore => Some(Scenario::Shop),
             _ => None,
         }
     }

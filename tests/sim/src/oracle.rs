@@ -22,6 +22,7 @@ mod disk;
 mod majority;
 mod members;
 mod modules;
+mod restore;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -369,7 +370,7 @@ impl Oracle {
         }
     }
 
-    /// Checks an entry when the first frontend applies it, and runs it on the model.
+    /// Checks an entry when the first frontend applies it.
     fn first(&mut self, entry: &Entry, record: Bytes, reply: &BatchReply, view: &MachineView) {
         let index = entry.log_id.index;
         if index != 0 && !self.committed.contains_key(&(index - 1)) {
@@ -384,18 +385,30 @@ impl Oracle {
                 entry.log_id
             ));
         }
+        let attempt = || {
+            let mut all = view.history().ok()?.into_iter();
+            let is_it = |it: &Activation| (it.lsn.0, it.index) == (index, SCHEDULED_INDEX);
+            Some(all.find(is_it)?.outcome)
+        };
+        self.commit(entry, record, reply.outcomes.clone(), attempt);
+    }
+
+    /// Records a committed entry, and runs it on the model. `attempt` is as for [`Model::apply`].
+    fn commit(
+        &mut self,
+        entry: &Entry,
+        record: Bytes,
+        outcomes: Arc<[(Lsn, Outcome)]>,
+        attempt: impl Fn() -> Option<Outcome>,
+    ) {
+        let (id, index) = (entry.log_id, entry.log_id.index);
         let expected = match &entry.payload {
             EntryPayload::Normal(batch) => {
                 if let Ok((header, _)) = batch.unpack() {
                     self.check_time(index, header.time_us);
                 }
                 let voters = self.electorate();
-                let attempt = || {
-                    let mut all = view.history().ok()?.into_iter();
-                    let is_it = |it: &Activation| (it.lsn.0, it.index) == (index, SCHEDULED_INDEX);
-                    Some(all.find(is_it)?.outcome)
-                };
-                self.model.apply(Lsn(index), batch, &reply.outcomes, &voters, attempt)
+                self.model.apply(Lsn(index), batch, &outcomes, &voters, attempt)
             }
             EntryPayload::Blank | EntryPayload::Membership(_) => Ok(Vec::new()),
         };
@@ -411,7 +424,6 @@ impl Oracle {
                 self.members.committed(previous, next);
             }
         }
-        let (id, outcomes) = (entry.log_id, reply.outcomes.clone());
         let by = self.leaders.keys().copied().fold(id.leader_id, Ord::max);
         let committed = Committed { id, by, record, expected, outcomes, digest: None };
         self.committed.insert(index, committed);

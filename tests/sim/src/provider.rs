@@ -33,10 +33,21 @@ const SLOW_MS: RangeInclusive<u64> = 200..=900;
 pub(super) struct Provider {
     /// True if each further request succeeds at once.
     pub is_well: bool,
-    /// By name of the receiver and order, the idempotency key of each arrival.
-    pub arrivals: BTreeMap<(String, u64), Vec<String>>,
+    /// True from a restore until the operator tries to resume the outboxes.
+    pub is_held: bool,
+    /// The arrivals, by name of the receiver and order.
+    pub arrivals: BTreeMap<(String, u64), Vec<Arrival>>,
     /// This set has the name and the order of each request on which a receiver has acted.
     pub effects: BTreeSet<(String, u64)>,
+}
+
+/// A request that has reached its receiver.
+#[derive(Debug)]
+pub(super) struct Arrival {
+    /// The header `Idempotency-Key`.
+    pub key: String,
+    /// The time on a correct wall clock, in milliseconds.
+    pub wall_ms: u64,
 }
 
 /// The network from one frontend to the receivers.
@@ -92,7 +103,11 @@ impl ProviderLink {
         let key = attempt.headers["idempotency-key"].to_str().expect("a key is text");
 
         let mut provider = self.0.provider.lock();
-        provider.arrivals.entry(effect.clone()).or_default().push(key.to_owned());
+        if provider.is_held {
+            self.0.violate(format!("{effect:?} arrives before the operator resumes the outboxes"));
+        }
+        let arrival = Arrival { key: key.to_owned(), wall_ms: self.0.wall_ms() };
+        provider.arrivals.entry(effect.clone()).or_default().push(arrival);
         if acts {
             provider.effects.insert(effect);
         }

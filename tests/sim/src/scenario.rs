@@ -53,7 +53,7 @@ pub enum Scenario {
     Liveness,
     /// Many leases end together, and the leader is killed while their jobs run.
     Jobs,
-    /// A shop sends requests to bad receivers, through kills, cuts, transfers and swaps.
+    /// A shop sends requests to bad receivers, through kills, cuts, transfers, swaps and restores.
     Shop,
 }
 

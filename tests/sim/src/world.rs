@@ -96,6 +96,8 @@ pub struct World {
     /// The file of the first module.
     module: Bytes,
     starts: u64,
+    /// The number of clients of `kv` before the last restore.
+    earlier_clients: u64,
 }
 
 impl World {
@@ -164,7 +166,17 @@ impl World {
             module,
             gives_addresses: false,
             starts: 0,
+            earlier_clients: 0,
         }
+    }
+
+    /// Returns a world with empty disks, for a restore. Its frontends and clients get new numbers,
+    /// because the restored log has the requests and values of the present ones.
+    pub(super) fn successor(&self) -> Self {
+        let mut next = Self::new(Arc::clone(&self.context), self.plan.clone());
+        next.starts = self.starts;
+        next.earlier_clients = self.earlier_clients + self.plan.clients;
+        next
     }
 
     fn live(&mut self) {
@@ -385,9 +397,9 @@ impl World {
     }
 
     fn let_clients_in(&mut self) {
-        for id in 1..=self.plan.clients {
+        for number in 1..=self.plan.clients {
             let client = Client {
-                id,
+                id: self.earlier_clients + number,
                 context: Arc::clone(&self.context),
                 reachable: Arc::clone(&self.reachable),
                 history: Arc::clone(&self.history),

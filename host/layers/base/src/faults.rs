@@ -201,6 +201,10 @@ pub enum Repair {
     DoubtedAttempts,
     /// Each leader gives a request the same idempotency key.
     LastingKeys,
+    /// A restored cluster sends nothing until an operator resumes it.
+    HeldRestores,
+    /// The history that a restore has dropped may have sent each request that waits.
+    DoubtedRestores,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.

@@ -1,5 +1,6 @@
 //! The shop charges cards and sends receipts, while its versions change and its leaders are killed,
 //! cut off and asked to hand over. In the end, its rows are compared with what the receivers got.
+//! Then a backup from among the faults is restored, and all this happens again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -15,15 +16,30 @@ use crate::faults::{cut_both, transfer};
 use crate::frontend::Running;
 use crate::native::beside::SHOPS;
 use crate::provider::{DELAYS, FAILURES, Provider, REFUSALS, SILENCES};
+use crate::restore::RESTORES;
 use crate::scenario::Scenario;
 use crate::world::World;
 
 const SWAPS: &str = "shop: versions activated";
 const REPEATED_CHARGES: &str = "shop: charges that arrived again";
 const UNKNOWN_RECEIPTS: &str = "shop: receipts whose outcome is unknown";
+const RENEWALS: &str = "shop: orders left to a job";
+const LATE_CHARGES: &str = "shop: charges whose hours a restore has outlasted";
+const NEW_RECEIPTS: &str = "shop: receipts sent after a restore";
 /// The events that the scenario must reach.
-pub const EVENTS: [&str; 7] =
-    [REFUSALS, FAILURES, SILENCES, DELAYS, SWAPS, REPEATED_CHARGES, UNKNOWN_RECEIPTS];
+pub const EVENTS: [&str; 11] = [
+    REFUSALS,
+    FAILURES,
+    SILENCES,
+    DELAYS,
+    SWAPS,
+    REPEATED_CHARGES,
+    UNKNOWN_RECEIPTS,
+    RENEWALS,
+    RESTORES,
+    LATE_CHARGES,
+    NEW_RECEIPTS,
+];
 
 const BUYERS: u64 = 4;
 /// Number of times that the leader is killed, cut off, and asked to hand over.
@@ -33,9 +49,52 @@ const CALM_MS: RangeInclusive<u64> = 200..=700;
 const CUT_MS: RangeInclusive<u64> = 300..=2000;
 /// Time limit of each wait, in milliseconds. It exceeds a claim and the pauses of several attempts.
 const WAIT_MS: u64 = 90_000;
+/// Probability that a job makes an order, in millionths, and the job's delay in milliseconds.
+const RENEWAL_RATE: u64 = 200_000;
+const RENEWAL_MS: RangeInclusive<u64> = 0..=1500;
+
+const MINUTE_MS: u64 = 60_000;
+/// The time for which the shop repeats a charge.
+const REPEAT_MS: u64 = 23 * 60 * MINUTE_MS;
+const RESTORE_COUNT: RangeInclusive<u64> = 1..=2;
+/// The times from the end of a cluster until its restore. After a day, jobs would pause.
+const DOWNTIMES_MS: [u64; 3] = [0, MINUTE_MS, REPEAT_MS + 30 * MINUTE_MS];
+/// The time for which a restored cluster sells before its operator resumes the outboxes.
+const HOLD_MS: RangeInclusive<u64> = 200..=1500;
 
 /// For each order by its number, whether its buyer was told of a success.
 type Purchases = Arc<Mutex<Vec<bool>>>;
+
+/// The facts that the surviving history must agree with.
+#[derive(Default)]
+struct OrderBook {
+    purchases: Purchases,
+    /// The number of the first order after the last restore. An earlier order may be lost.
+    first_new_order: u64,
+    /// True if a restore has come after the hours in which a charge is repeated.
+    is_late: bool,
+}
+
+impl OrderBook {
+    fn is_restored(&self) -> bool {
+        self.first_new_order > 0
+    }
+
+    /// Takes back the successes that came after a backup. Their numbers are not used again.
+    fn go_back(&mut self, mut acknowledged: Vec<bool>, downtime_ms: u64) {
+        let mut purchases = self.purchases.lock();
+        acknowledged.resize(purchases.len(), false);
+        *purchases = acknowledged;
+        self.first_new_order = purchases.len() as u64;
+        self.is_late |= downtime_ms >= REPEAT_MS;
+    }
+}
+
+/// A point of the history, and the purchases at that point.
+struct Backup {
+    lsn: u64,
+    acknowledged: Vec<bool>,
+}
 
 /// An order, as the shop shows it.
 #[derive(Debug)]
@@ -51,19 +110,48 @@ impl World {
         if self.plan.scenario != Some(Scenario::Shop) {
             return false;
         }
+        let dice = Arc::new(Dice::new(self.context.seed));
+        let mut book = OrderBook::default();
+        for _ in 0..dice.within(&RESTORE_COUNT) {
+            let Some(backup) = self.trade(&dice, &book) else { return true };
+            let downtime_ms = *dice.pick(&DOWNTIMES_MS);
+            book.go_back(backup.acknowledged, downtime_ms);
+            self.context.provider.lock().is_held = true;
+            if !self.restore(backup.lsn, downtime_ms) {
+                return true;
+            }
+        }
+        self.trade(&dice, &book);
+        true
+    }
+
+    /// Lets the shop sell among faults until a checked end. Returns a backup from among the faults,
+    /// or `None` after a violation.
+    fn trade(&mut self, dice: &Arc<Dice>, book: &OrderBook) -> Option<Backup> {
         self.open();
-        let user = User { writer: self.writer(), dice: Arc::new(Dice::new(self.context.seed)) };
-        let purchases = Purchases::default();
+        self.context.provider.lock().is_well = false;
+        let user = User { writer: self.writer(), dice: Arc::clone(dice) };
         self.start_client(user.clone().swap_shops());
         for _ in 0..BUYERS {
-            self.start_client(user.clone().buy(Arc::clone(&purchases)));
+            self.start_client(user.clone().buy(Arc::clone(&book.purchases)));
+        }
+        if book.is_restored() {
+            self.start_client(user.resume_outboxes());
+        }
+        if !self.until(WAIT_MS, "the shop sells", |_| book.purchases.lock().contains(&true)) {
+            return None;
         }
 
-        let has_sold = |_: &Self| purchases.lock().contains(&true);
-        if !self.until(WAIT_MS, "the shop sells", has_sold)
-            || !(0..3 * ROUNDS).all(|turn| self.disturb_leader(&user.dice, turn))
-        {
-            return true;
+        let turns = if book.is_restored() { 3 } else { 3 * ROUNDS };
+        let (backup_turn, mut backup) = (dice.below(turns), None);
+        for turn in 0..turns {
+            if !self.disturb_leader(dice, turn) {
+                return None;
+            }
+            if turn == backup_turn {
+                let lsn = self.oracle.lock().last_committed();
+                backup = Some(Backup { lsn, acknowledged: book.purchases.lock().clone() });
+            }
         }
 
         self.context.provider.lock().is_well = true;
@@ -71,11 +159,10 @@ impl World {
             && self.until(WAIT_MS, "all requests end", Self::is_shop_idle)
             && self.settle()
         {
-            let acknowledged = purchases.lock().clone();
-            self.check_orders(&acknowledged);
+            self.check_orders(book);
             self.check_at_the_end();
         }
-        true
+        if self.context.violation().is_none() { backup } else { None }
     }
 
     /// Returns false after a violation.
@@ -109,21 +196,30 @@ impl World {
             && view.receiver_backlogs().is_ok_and(|backlogs| backlogs.is_empty())
     }
 
-    fn check_orders(&mut self, acknowledged: &[bool]) {
-        let (at, count) = (self.members()[0], acknowledged.len() as u64);
+    fn check_orders(&mut self, book: &OrderBook) {
+        let (at, count) = (self.members()[0], book.purchases.lock().len() as u64);
         let Some(orders) = self.run_on(at, |running| read_orders(running, count)).flatten() else {
             return self.context.violate(format!("host {at} does not show the orders"));
         };
 
         let provider = self.context.provider.lock();
-        if let Err(what) = compare(&orders, acknowledged, &provider) {
+        if let Err(what) = compare(&orders, book, &provider) {
             self.context.violate(what);
         }
-        if provider.arrivals.values().any(|keys| keys.len() > 1) {
-            self.context.count(REPEATED_CHARGES);
-        }
-        if orders.values().any(|order| order.receipt == "Unknown") {
-            self.context.count(UNKNOWN_RECEIPTS);
+
+        // A restore causes the first two events by itself, so they count only before it.
+        let is_repeated = provider.arrivals.values().any(|arrivals| arrivals.len() > 1);
+        let is_unknown = orders.values().any(|order| order.receipt == "Unknown");
+        let is_sent = orders.range(book.first_new_order..).any(|(_, order)| order.receipt == "200");
+        for (event, has_happened) in [
+            (REPEATED_CHARGES, is_repeated && !book.is_restored()),
+            (UNKNOWN_RECEIPTS, is_unknown && !book.is_restored()),
+            (NEW_RECEIPTS, is_sent && book.is_restored()),
+            (LATE_CHARGES, orders.values().any(|order| order.state == "AskThePayer")),
+        ] {
+            if has_happened {
+                self.context.count(event);
+            }
         }
     }
 }
@@ -142,11 +238,26 @@ impl User {
         }
     }
 
+    /// Repeats the statement until it succeeds, because it is refused while a job is overdue.
+    async fn resume_outboxes(self) {
+        self.pause(&HOLD_MS).await;
+        self.writer.context.provider.lock().is_held = false;
+        while !matches!(self.order("ALTER SYSTEM RESUME OUTBOXES").await, Some(Ok(_))) {
+            self.pause(&HOLDER_MS).await;
+        }
+    }
+
     async fn buy(self, purchases: Purchases) {
         while self.pause(&HOLDER_MS).await {
             let order = purchases.lock().len();
             purchases.lock().push(false);
-            let statement = format!("CALL buy({order}, 500)");
+            let statement = if self.dice.chance(RENEWAL_RATE) {
+                self.writer.context.count(RENEWALS);
+                let due_ms = self.writer.context.wall_ms() + self.dice.within(&RENEWAL_MS);
+                format!("CALL renew({order}, 500, {})", due_ms * 1000)
+            } else {
+                format!("CALL buy({order}, 500)")
+            };
             let answer = self.ask(&["SET module = 'shop'", statement.as_str()]).await;
             purchases.lock()[order] = matches!(answer, Some(Ok(_)));
         }
@@ -185,37 +296,46 @@ fn text_of(value: &Value) -> String {
 /// handlers come first.
 fn compare(
     orders: &BTreeMap<u64, Order>,
-    acknowledged: &[bool],
+    book: &OrderBook,
     provider: &Provider,
 ) -> Result<(), String> {
     for (number, order) in orders {
-        if order.answers != "1" || order.receipt.is_empty() {
+        if order.answers != "1" || (order.state == "Paid" && order.receipt.is_empty()) {
             return Err(format!("a handler has not run once: order {number} is {order:?}"));
         }
     }
 
     let mut all_keys = BTreeSet::new();
-    for (effect @ (receiver, number), keys) in &provider.arrivals {
-        if receiver == "mail" && keys.len() > 1 {
+    for (effect @ (receiver, number), arrivals) in &provider.arrivals {
+        let first = &arrivals[0];
+        if receiver == "mail" && arrivals.len() > 1 {
             return Err(format!("a request that is not repeatable arrives twice: {effect:?}"));
         }
-        if keys.iter().any(|key| *key != keys[0]) {
-            return Err(format!("an effect has two keys: {effect:?} has {keys:?}"));
+        if arrivals.iter().any(|arrival| arrival.key != first.key) {
+            return Err(format!("an effect has two keys: {effect:?} has {arrivals:?}"));
         }
-        if !all_keys.insert(&keys[0]) || !orders.contains_key(number) {
+        if arrivals.iter().any(|arrival| arrival.wall_ms > first.wall_ms + REPEAT_MS) {
+            return Err(format!("a request arrives after its hours: {effect:?} has {arrivals:?}"));
+        }
+        let has_order = orders.contains_key(number) || *number < book.first_new_order;
+        if !all_keys.insert(&first.key) || !has_order {
             return Err(format!("{effect:?} has the key of another effect, or no order"));
         }
     }
 
+    let acknowledged = book.purchases.lock().clone();
     for (number, is_acknowledged) in (0_u64..).zip(acknowledged) {
         let has_acted = |receiver: &str| provider.effects.contains(&(receiver.to_owned(), number));
         let order = orders.get(&number);
-        let is_true = order.map_or(!*is_acknowledged, |order| {
+        let is_true = order.map_or(!is_acknowledged, |order| {
             let is_receipt_true = match order.receipt.as_str() {
                 "Unknown" => true,
                 status => has_acted("mail") == (status == "200"),
             };
-            order.state == "Paid" && has_acted("payments") && is_receipt_true
+            match order.state.as_str() {
+                "Paid" => has_acted("payments") && is_receipt_true,
+                state => state == "AskThePayer" && book.is_late,
+            }
         });
         if !is_true {
             return Err(format!("the buyer or a receiver contradicts order {number}: {order:?}"));

@@ -5,7 +5,7 @@ pub(super) mod lost_quorum;
 mod rebuild;
 pub(super) mod survey;
 
-pub use generation::StartedGeneration;
+pub use generation::{NewGeneration, StartedGeneration, append_generation};
 pub use lost_quorum::{Recovery, RecoveryOptions};
 pub use rebuild::{RebuildOptions, Rebuilt, rebuild, replace_state};
 pub use survey::{Survey, verify_directory};

@@ -26,7 +26,7 @@ use crate::maintenance::recovery::survey::DirectoryAtRest;
 use crate::state_machine::read_mark;
 use crate::storage::directory::{Handover, LOST_AND_FOUND};
 use crate::storage::{DataDirectory, StateStore};
-use crate::types::{Entry, Frontend, FrontendKind, Lsn};
+use crate::types::{BatchHeader, Entry, Frontend, FrontendKind, Lsn};
 
 /// The folder in which the data directory is created.
 const STAGING: &str = "restoring";
@@ -97,6 +97,7 @@ pub fn restore(
         term: end.leader_id.term.max(manifest.last.leader_id.term),
         cut: None,
         holds_jobs: options.hold_jobs,
+        header: BatchHeader::now(),
         digest: (wanted == last).then_some(manifest.digest),
         note: format!(
             "restored to LSN {wanted} from a backup of generation {} that holds LSN {first} to \

@@ -43,14 +43,14 @@ use crate::types::{
     FrontendKind, Generation, HostCommand, LeaderId, LogId, Lsn, Membership, NodeId, OutboxCommand,
     Outcome, Peer, RequestId, StateDigest, Vote, wall_clock_us,
 };
-use crate::wasm::Fault;
+use crate::wasm::{Fault, Runtime};
 
 /// Distance of the new term from the highest known one. Lost directories may have seen higher
 /// terms.
 const TERM_DISTANCE: u64 = 1000;
 
 /// The parameters of a new generation.
-pub(in crate::maintenance) struct NewGeneration {
+pub struct NewGeneration {
     /// The only frontend.
     pub frontend: Frontend,
     /// The highest term in any known data directory.
@@ -63,6 +63,8 @@ pub(in crate::maintenance) struct NewGeneration {
     pub note: String,
     /// True if no job may run until an operator resumes them.
     pub holds_jobs: bool,
+    /// The time and the entropy of the entry that begins the generation.
+    pub header: BatchHeader,
 }
 
 /// The result of beginning a generation.
@@ -97,7 +99,10 @@ pub(in crate::maintenance) fn begin(
     if !is_address(&beginning.frontend) {
         return Err(MaintenanceError::Address(beginning.frontend.address()));
     }
-    let begun = run_on_apply_thread(|| apply_all(&ground, from, beginning))?;
+    let begun = run_on_apply_thread(|| {
+        let (state, path) = (Arc::clone(&ground.state), ground.directory.path());
+        append_generation(&ground.log, state, ground.runtime()?, path, from, beginning)
+    })?;
     let DirectoryAtRest { log, state, directory } = ground;
     state.flush()?;
     // Frontends of the new generation refuse snapshots of the old one.
@@ -130,16 +135,23 @@ pub(in crate::maintenance) fn begin(
     Ok(begun)
 }
 
-fn apply_all(
-    ground: &DirectoryAtRest,
+/// Applies the rest of a log, and appends and applies the entries that begin the next generation.
+/// These steps need no files, so a simulation takes them too. Errors name `path`.
+///
+/// # Errors
+/// If the state is not the expected one, or storage or a module fails.
+pub fn append_generation(
+    log: &Log,
+    state: Arc<dyn StateStore>,
+    runtime: Runtime,
+    path: &Path,
     (cluster, old): (ClusterId, Generation),
     beginning: NewGeneration,
 ) -> Result<StartedGeneration, MaintenanceError> {
-    let log = &ground.log;
     if let Some(last) = beginning.cut {
         log.truncate_durably(last)?;
     }
-    let (machine, mut applier) = Machine::open(Arc::clone(&ground.state) as _, ground.runtime()?)?;
+    let (machine, mut applier) = Machine::open(state, runtime)?;
     let next = machine.applied().log_id.map_or(0, |id| id.index + 1);
     let durable = |id: &LogId| log.wait_durable(id).map_err(|error| Fault(error.to_string()));
     log.each_portion(next, |entries| {
@@ -155,10 +167,10 @@ fn apply_all(
             return found(&machine, cluster, generation);
         }
         Some((_, state)) => {
-            let path = ground.directory.path().to_owned();
+            let path = path.to_owned();
             return Err(MaintenanceError::Generation { path, identity: old, state });
         }
-        None => return Err(MaintenanceError::NoCluster(ground.directory.path().to_owned())),
+        None => return Err(MaintenanceError::NoCluster(path.to_owned())),
     }
     let kept = machine.lsn();
     if let Some(wanted) = beginning.digest.filter(|wanted| *wanted != view.digest()) {
@@ -211,7 +223,7 @@ fn entries(
     let nodes = BTreeMap::from([(node, peer)]);
     let membership = Membership::new(vec![BTreeSet::from([node])], nodes)
         .map_err(|error| MaintenanceError::Refused(error.to_string()))?;
-    let NewGeneration { frontend, note, holds_jobs, .. } = beginning;
+    let NewGeneration { frontend, note, holds_jobs, header, .. } = beginning;
     let mut commands = vec![HostCommand::Recover { cluster, generation, frontend, note }];
     if holds_jobs {
         commands.push(HostCommand::Outbox(OutboxCommand::HoldJobs));
@@ -224,7 +236,7 @@ fn entries(
         Bytes::from(Command { request, floor: 1, caller: Caller::HOST, action }.pack())
     };
     let packed: Vec<_> = (1..).zip(commands).map(pack).collect();
-    let batch = Batch::pack(BatchHeader::now(), packed.iter());
+    let batch = Batch::pack(header, packed.iter());
     Ok([
         Entry { log_id: log_id(kept.0 + 1), payload: EntryPayload::Membership(membership) },
         Entry { log_id: log_id(node.0), payload: EntryPayload::Normal(batch) },

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use crate::maintenance::error::{MaintenanceError, show};
 use crate::maintenance::recovery::generation::{NewGeneration, StartedGeneration, begin};
 use crate::maintenance::recovery::survey::{Opened, Survey, with_way_out};
-use crate::types::{Frontend, FrontendKind, Lsn};
+use crate::types::{BatchHeader, Frontend, FrontendKind, Lsn};
 
 /// The parameters of a recovery.
 #[derive(Debug, Clone, Default)]
@@ -128,6 +128,7 @@ impl Recovery {
             digest: None,
             note,
             holds_jobs: false,
+            header: BatchHeader::now(),
         };
         drop(others);
         begin(survivor.ground, (identity.cluster, identity.generation), beginning)

@@ -191,14 +191,15 @@ impl Host<'_> {
 
     /// Holds the outboxes after a restore or recovery, whose last kept entry has this time.
     pub fn hold_outboxes(&mut self, last_us: u64) -> Result<(), Fault> {
-        if !self.registry.level.has(Feature::Outboxes) {
+        if !self.registry.level.has(Feature::Outboxes) || lacks(Repair::HeldRestores) {
             return Ok(());
         }
 
         let mut interfaces = self.registry.modules.values().filter_map(|it| it.api.as_ref());
         let may_have_sent = interfaces.any(|api| !api.outboxes.is_empty())
             || jobs::first_request_key(self.overlay)?.is_some();
-        self.registry.holds.hold_outboxes(may_have_sent.then_some(last_us));
+        let is_doubted = may_have_sent && !lacks(Repair::DoubtedRestores);
+        self.registry.holds.hold_outboxes(is_doubted.then_some(last_us));
         self.put(keys::HOLDS, self.registry.holds.pack());
         Ok(())
     }
