@@ -134,6 +134,17 @@ pub struct Reset {
 }
 codec!(struct Reset { lsn, from_us, to_us });
 
+impl Reset {
+    /// Returns the right time of a past event. A time that the step leaves in the future was wrong.
+    pub fn past_us(&self, time_us: u64) -> u64 {
+        if time_us > self.to_us {
+            time_us.saturating_sub(self.from_us - self.to_us)
+        } else {
+            time_us
+        }
+    }
+}
+
 /// A walk over the jobs of all modules after a pause. It wakes those that have waited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobReview {

@@ -14,7 +14,7 @@ pub use self::monitoring::OutboxBacklog;
 pub use self::view::{DueRequests, OutboxCursor, ReceiverBacklog};
 use super::registry::Registry;
 use super::{jobs, keys, rows};
-use crate::types::timekeeping::Shift;
+use crate::types::timekeeping::{Reset, Shift};
 use crate::types::{AttemptResult, Lsn, Range, Scan, ViewError};
 use crate::wasm::{OutboxRows, Overlay, RequestProgress, Stamp, WaitingRequest};
 
@@ -54,7 +54,9 @@ impl Holds {
     /// Holds the outboxes. A hold that has not ended keeps its earlier time.
     pub fn hold_outboxes(&mut self, since_us: Option<u64>) {
         match self.lost_histories.last_mut() {
-            Some(lost) if lost.resumed.is_none() => lost.since_us = lost.since_us.or(since_us),
+            Some(lost) if lost.resumed.is_none() => {
+                lost.since_us = lost.since_us.into_iter().chain(since_us).min();
+            }
             _ => self.lost_histories.push(LostHistory { since_us, resumed: None }),
         }
     }
@@ -62,6 +64,13 @@ impl Holds {
     pub fn resume_outboxes(&mut self, lsn: Lsn) {
         if let Some(lost) = self.lost_histories.last_mut() {
             lost.resumed.get_or_insert(lsn);
+        }
+    }
+
+    /// Shifts the times that a reset of the clock leaves in the future.
+    pub fn shift_times(&mut self, reset: Reset) {
+        for lost in &mut self.lost_histories {
+            lost.since_us = lost.since_us.map(|since_us| reset.past_us(since_us));
         }
     }
 
@@ -172,6 +181,7 @@ pub(super) fn shift_times(
             created,
             due: shifted(old.due),
             first_attempt: old.first_attempt.map(shifted),
+            lost_since_us: old.lost_since_us.map(|since_us| shift.reset.past_us(since_us)),
             ..old.clone()
         };
         OutboxRows::new(&keys::space(module)).replace(overlay, &old, &new);

@@ -90,6 +90,13 @@ impl Host<'_> {
         let review = Some(JobReview { next: Bytes::from_static(keys::JOBS), shift: Some(shift) });
         self.registry.timekeeping = Timekeeping { pause: None, last_reset: Some(reset), review };
 
+        // Earlier levels have no holds, and so write no row.
+        let before = self.registry.holds.clone();
+        self.registry.holds.shift_times(reset);
+        if self.registry.holds != before {
+            self.put(keys::HOLDS, self.registry.holds.pack());
+        }
+
         let back = |us: u64| us.saturating_sub(reset.from_us - to_us);
         let tokens = self.registry.accounts.tokens().clone();
         for (id, token) in tokens.into_iter().filter(|(_, token)| token.created_us > to_us) {

@@ -199,7 +199,10 @@ impl Host<'_> {
         let may_have_sent = interfaces.any(|api| !api.outboxes.is_empty())
             || jobs::first_request_key(self.overlay)?.is_some();
         let is_doubted = may_have_sent && !lacks(Repair::DoubtedRestores);
-        self.registry.holds.hold_outboxes(is_doubted.then_some(last_us));
+
+        // The age of a backup from the future is unknown, so no request has any of its hours left.
+        let since_us = if last_us < self.context.time_us { last_us } else { 0 };
+        self.registry.holds.hold_outboxes(is_doubted.then_some(since_us));
         self.put(keys::HOLDS, self.registry.holds.pack());
         Ok(())
     }

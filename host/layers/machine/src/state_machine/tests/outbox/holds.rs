@@ -89,6 +89,34 @@ fn outboxes_resume_only_after_the_overdue_jobs_whose_requests_are_in_doubt() {
 }
 
 #[test]
+fn no_request_is_repeated_after_the_restore_of_a_backup_from_the_future() {
+    let mut shop = Shop::with_order();
+    shop.cluster.log.time_us -= 2 * HOUR_US;
+    shop.restore(1);
+    shop.resume();
+    shop.end_unsent();
+    assert_eq!(shop.order(1), "AskThePayer 1 - 0");
+}
+
+#[test]
+fn a_reset_of_the_clock_after_a_restore_does_not_lengthen_the_hours_of_a_request() {
+    let mut shop = Shop::new();
+    let right_us = shop.cluster.log.time_us;
+    shop.clock(ClockCommand::Pause { age_us: right_us, is_leap: true });
+    shop.cluster.log.time_us += 100 * HOUR_US;
+    shop.call("buy(1, 500)");
+    shop.restore(20);
+
+    shop.cluster.log.time_us = right_us + 20 * HOUR_US;
+    shop.clock(ClockCommand::Reset);
+    while shop.view().timekeeping().review.is_some() {
+        shop.clock(ClockCommand::ReviewJobs);
+    }
+    shop.resume();
+    assert_eq!(shop.exhaust(&lost()), 2);
+}
+
+#[test]
 fn the_overdue_jobs_of_an_inactive_module_count_until_it_is_retired() {
     let other = Service::<super::versions::numbers::Module>::new("other", "other", Sdk::Present);
     let runtime = shop_runtime().with_native(b"other", Arc::new(other));
