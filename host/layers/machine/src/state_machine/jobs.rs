@@ -12,7 +12,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, codec};
+use quorate_wire::{Codec, DecodeError, Reader, Writer};
 
 use super::place::Active;
 use super::{MachineView, keys, outbox, rows};
@@ -44,10 +44,39 @@ pub struct Job {
     pub failures: u32,
     /// The error of the latest failed run, for people.
     pub error: Option<String>,
+    /// The time of a backup, if the history that was lost after it may have run the job.
+    pub lost_since_us: Option<u64>,
 }
-codec!(struct Job { id, payload, failures, error });
+
+/// A job without doubt has the row that it had before level 10.
+impl Codec for Job {
+    fn encode(&self, out: &mut Writer) {
+        self.id.encode(out);
+        self.payload.encode(out);
+        self.failures.encode(out);
+        self.error.encode(out);
+        if let Some(since_us) = self.lost_since_us {
+            since_us.encode(out);
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self {
+            id: Codec::decode(input)?,
+            payload: Codec::decode(input)?,
+            failures: Codec::decode(input)?,
+            error: Codec::decode(input)?,
+            lost_since_us: if input.is_done() { None } else { Some(Codec::decode(input)?) },
+        })
+    }
+}
 
 impl Job {
+    /// Returns a job that has never run.
+    pub fn new(id: JobId, payload: Bytes) -> Self {
+        Self { id, payload, failures: 0, error: None, lost_since_us: None }
+    }
+
     /// Returns the job to put again after a run that failed at `lsn`.
     pub fn failed(self, error: String, lsn: Lsn, now_us: u64) -> Self {
         let due_us = now_us.saturating_add(retry_pause_us(self.failures));
@@ -89,13 +118,13 @@ pub fn change(
                 {
                     // With an LSN before the leap, a reset of the clock keeps its due time.
                     let id = JobId { due_us, since: Lsn(pause.since.0.saturating_sub(1)), key };
-                    park(overlay, module, Job { id, payload, failures: 0, error: None });
+                    park(overlay, module, Job::new(id, payload));
                     continue;
                 }
 
                 // A job whose due time has passed runs after the jobs that were due before now.
                 let id = JobId { due_us: due_us.max(now_us), since: lsn, key };
-                put(overlay, module, &Job { id, payload, failures: 0, error: None });
+                put(overlay, module, &Job::new(id, payload));
             }
         }
     }
@@ -106,6 +135,21 @@ pub fn change(
 pub fn put(overlay: &mut Overlay, module: &str, job: &Job) {
     overlay.put(keys::job_by_key(module, &job.id.key), job.id.pack().into());
     overlay.put(keys::job(module, &job.id), job.pack().into());
+}
+
+/// Notes that the history which was lost since a time may have run the job with a key.
+pub fn cast_doubt(
+    overlay: &mut Overlay,
+    module: &str,
+    key: &[u8],
+    since_us: u64,
+) -> Result<(), ViewError> {
+    let by_key = keys::job_by_key(module, key);
+    let Some(id) = overlay.get(&by_key)? else { return Ok(()) };
+    if let Some(job) = take(overlay, module, &rows::unpack(&by_key, &id)?)? {
+        put(overlay, module, &Job { lost_since_us: Some(since_us), ..job });
+    }
+    Ok(())
 }
 
 /// Keeps a job that was taken until the next [`review`]. The module can still replace or remove it.

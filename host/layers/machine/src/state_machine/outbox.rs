@@ -8,7 +8,7 @@ mod view;
 
 use bytes::Bytes;
 use quorate_wire::codec;
-use quorate_wire::outbound::Answer;
+use quorate_wire::outbound::{Answer, REPEAT_HOURS_MAX};
 
 pub use self::monitoring::OutboxBacklog;
 pub use self::view::{DueRequests, OutboxCursor, ReceiverBacklog};
@@ -23,6 +23,8 @@ use crate::wasm::{OutboxRows, Overlay, RequestProgress, Stamp, WaitingRequest};
 const HOUR_US: u64 = 3600 * 1_000_000;
 /// The time for which a request that may leave only once waits for a way to its receiver, in hours.
 const UNSENT_HOURS: u32 = 24;
+/// The longest time after a resumption in which a job can be one that the lost history has run.
+const DOUBTED_JOBS_US_MAX: u64 = REPEAT_HOURS_MAX as u64 * HOUR_US;
 /// The maximum length of the error that a request keeps, in bytes.
 const ERROR_BYTES_MAX: usize = 512;
 
@@ -42,7 +44,7 @@ struct LostHistory {
     /// The time of the last entry that was kept. `None` if no module had outboxes by then, because
     /// the first one may come years later, and its requests would never leave.
     since_us: Option<u64>,
-    resumed: Option<Lsn>,
+    resumed: Option<Stamp>,
 }
 codec!(struct LostHistory { since_us, resumed });
 
@@ -61,23 +63,42 @@ impl Holds {
         }
     }
 
-    pub fn resume_outboxes(&mut self, lsn: Lsn) {
+    pub fn resume_outboxes(&mut self, now: Stamp) {
         if let Some(lost) = self.lost_histories.last_mut() {
-            lost.resumed.get_or_insert(lsn);
+            lost.resumed.get_or_insert(now);
         }
+    }
+
+    /// Returns the doubt that the present hold casts on each job that runs during it.
+    pub fn doubt_of_hold(&self) -> Option<u64> {
+        self.lost_histories.last().filter(|lost| lost.resumed.is_none())?.since_us
+    }
+
+    /// Returns whether the history that was lost since a time may have run a job that is put now.
+    /// The restored cluster lags behind that history by at most the time until the resumption.
+    pub fn may_have_run(&self, since_us: u64, due_us: u64, now_us: u64) -> bool {
+        self.lost_histories.last().is_some_and(|lost| {
+            let resumed_us = lost.resumed.map_or(now_us, |resumed| resumed.time_us);
+            let lag_us = resumed_us.saturating_sub(since_us).min(DOUBTED_JOBS_US_MAX);
+            due_us.max(now_us) <= resumed_us.saturating_add(lag_us)
+        })
     }
 
     /// Shifts the times that a reset of the clock leaves in the future.
     pub fn shift_times(&mut self, reset: Reset) {
         for lost in &mut self.lost_histories {
             lost.since_us = lost.since_us.map(|since_us| reset.past_us(since_us));
+            if let Some(resumed) = &mut lost.resumed {
+                resumed.time_us = reset.past_us(resumed.time_us);
+            }
         }
     }
 
     /// Returns a request with the doubt that restores have cast on it. A resumption thus need not
     /// write every request.
     pub fn with_doubt(&self, mut request: WaitingRequest) -> WaitingRequest {
-        let covers = |lost: &&LostHistory| lost.resumed.is_none_or(|at| request.created.lsn <= at);
+        let covers =
+            |lost: &&LostHistory| lost.resumed.is_none_or(|at| request.created.lsn <= at.lsn);
         let times_us = self.lost_histories.iter().filter(covers).filter_map(|lost| lost.since_us);
         let lost_since_us = times_us.chain(request.lost_since_us).min();
         if lost_since_us.is_some() {

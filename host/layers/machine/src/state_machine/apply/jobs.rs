@@ -96,7 +96,13 @@ impl Host<'_> {
         series: &mut JobSeries,
     ) -> Result<(), Fault> {
         let (lsn, now_us) = (self.context.lsn, self.context.time_us);
-        let error = match self.call_job(active, &job.id.key, &job.payload, WorkKind::Job, series)? {
+
+        // A job that fails keeps its doubt, because it may succeed only after the resumption.
+        let doubt = job.lost_since_us.into_iter().chain(self.registry.holds.doubt_of_hold()).min();
+        let job = Job { lost_since_us: doubt, ..job };
+        let ended =
+            self.call_job(active, &job.id.key, &job.payload, doubt, WorkKind::Job, series)?;
+        let error = match ended {
             Ok(()) => return Ok(()),
             Err(Outcome::Refused(failure))
                 if errors::DELETION_PAUSED.is(&failure)
@@ -124,12 +130,14 @@ impl Host<'_> {
     }
 
     /// Calls the module's function `run-job`, and makes its effects. The inner error is the outcome
-    /// of a call that has failed. `kind` names the quota that pays for the call.
+    /// of a call that has failed. `kind` names the quota that pays for the call. `doubt` is the
+    /// time since which a lost history may have made the same call.
     pub(super) fn call_job(
         &mut self,
         active: &Active,
         key: &[u8],
         payload: &[u8],
+        doubt: Option<u64>,
         kind: WorkKind,
         series: &mut JobSeries,
     ) -> Result<Result<(), Outcome>, Fault> {
@@ -143,10 +151,11 @@ impl Host<'_> {
         if let Some(earlier) = series.last_run.take() {
             run.inherit_instance(earlier);
         }
+        let doubt = doubt.into_iter().chain(lost_since_us(key, payload)).min();
         let context = EntryContext {
             caller: Caller::HOST,
             schema: active.schema,
-            lost_since_us: lost_since_us(key, payload),
+            lost_since_us: doubt,
             ..self.context.clone()
         };
         let fuel = run.fuel_left();
@@ -174,7 +183,21 @@ impl Host<'_> {
         let at = (self.context.lsn, self.context.time_us);
         self.events = effects.events;
         self.registry.rules.change(self.overlay, active.name(), &effects.rules);
-        change(self.registry, active.place(), self.overlay, effects.jobs, at).map(Ok)
+        let Some(since_us) = doubt else {
+            return change(self.registry, active.place(), self.overlay, effects.jobs, at).map(Ok);
+        };
+
+        // A job that puts itself again recurs, and its later runs are new work.
+        change(self.registry, active.place(), self.overlay, effects.jobs.clone(), at)?;
+        for job_change in effects.jobs {
+            if let JobChange::Put { key: next, due_us, .. } = job_change
+                && next != key
+                && self.registry.holds.may_have_run(since_us, due_us, self.context.time_us)
+            {
+                jobs::cast_doubt(self.overlay, active.name(), &next, since_us)?;
+            }
+        }
+        Ok(Ok(()))
     }
 }
 

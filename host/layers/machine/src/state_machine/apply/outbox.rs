@@ -145,7 +145,7 @@ impl Host<'_> {
         };
         let payload = AnswerPayload { payload: stored.payload.to_vec(), answer, lost_since_us };
         let id = JobId { due_us: self.context.time_us, since: self.context.lsn, key: stored.id() };
-        Ok(Job { id, payload: payload.pack().into(), failures: 0, error: None })
+        Ok(Job::new(id, payload.pack().into()))
     }
 
     /// Leaves a job for a later command. Its module may be inactive.
@@ -180,7 +180,9 @@ impl Host<'_> {
             return outcome(Ok(0));
         }
         let (job_key, payload) = (hook.job_key(), webhook.pack());
-        if let Err(failed) = self.call_job(active, &job_key, &payload, WorkKind::Command, series)? {
+        if let Err(failed) =
+            self.call_job(active, &job_key, &payload, None, WorkKind::Command, series)?
+        {
             return Ok(failed);
         }
         let now_us = self.context.time_us;
@@ -224,7 +226,8 @@ impl Host<'_> {
             self.check_no_overdue_jobs(module)?;
         }
 
-        self.registry.holds.resume_outboxes(self.context.lsn);
+        let now = self.now();
+        self.registry.holds.resume_outboxes(now);
         self.put(keys::HOLDS, self.registry.holds.pack());
         Ok(1)
     }

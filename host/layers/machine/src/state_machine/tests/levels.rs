@@ -132,7 +132,7 @@ fn digest_of_refusal(level: Level, author: Author, code: u16, words: &str) -> St
         outcome,
     };
     let id = JobId { due_us: 1, since: Lsn(7), key: "k".into() };
-    let job = Job { id, payload: "p".into(), failures: 1, error: Some(words.to_owned()) };
+    let job = Job { failures: 1, error: Some(words.to_owned()), ..Job::new(id, "p".into()) };
     let rows = [
         (keys::activation(Lsn(7), 0), activation.pack()),
         (keys::MIGRATION, migration.pack()),

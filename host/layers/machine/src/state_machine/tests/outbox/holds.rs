@@ -3,6 +3,41 @@
 use super::*;
 use crate::types::{Generation, ModuleCommand};
 
+/// Sends a mail from the job that another job has put.
+#[quorate_guest::service]
+pub mod reminders {
+    use quorate_guest::outbox::{Answer, Outbox, Request};
+    use quorate_guest::*;
+
+    const PLANS: JobQueue<u64, u64> = JobQueue::new("plans");
+    const REMINDERS: JobQueue<u64, u64> = JobQueue::new("reminders");
+    const MAILS: Outbox<u64, ()> = Outbox::new("mails", "mail");
+
+    #[command]
+    fn plan(store: &mut dyn WriteStore, id: u64, due_us: u64) {
+        PLANS.put(store, &id, 0, &due_us);
+    }
+
+    #[job(PLANS)]
+    fn planned(
+        _: &Context,
+        store: &mut dyn WriteStore,
+        id: u64,
+        due_us: u64,
+    ) -> Result<(), Failure> {
+        REMINDERS.put(store, &id, due_us, &0);
+        Ok(())
+    }
+
+    #[job(REMINDERS)]
+    fn remind(_: &Context, store: &mut dyn WriteStore, id: u64, _: u64) -> Result<(), Failure> {
+        MAILS.send(store, &id, &(), Request::get("/"))
+    }
+
+    #[answer(MAILS)]
+    fn mailed(_: &mut dyn WriteStore, _: u64, _: (), _: Answer) {}
+}
+
 impl Shop {
     /// Begins the next generation, so many hours after the last entry.
     fn restore(&mut self, hours: u64) {
@@ -86,6 +121,43 @@ fn outboxes_resume_only_after_the_overdue_jobs_whose_requests_are_in_doubt() {
     assert!(shop.run_job());
     shop.resume();
     assert!(shop.waiting()[0].lost_since_us.is_some());
+}
+
+#[test]
+fn a_job_that_fails_during_the_hold_keeps_its_doubt_through_a_restart() {
+    let (disk, runtime) = (Disk::memory(), shop_runtime());
+    let mut shop = Shop::on(&disk, &runtime, native_guest(&runtime, "first"));
+    shop.call("buy(1, 500)");
+    shop.exhaust(&status(200));
+    shop.call("renew(1, 500, 0)");
+    shop.restore(1);
+    assert!(shop.run_job() && shop.waiting().is_empty(), "the order exists, so the job fails");
+    shop.resume();
+
+    shop.cluster = shop.cluster.restart(&disk, &runtime);
+    shop.call("forget(1)");
+    shop.cluster.log.time_us += 2 * SECOND_US;
+    assert!(shop.run_job());
+    assert!(shop.waiting()[0].lost_since_us.is_some());
+}
+
+#[test]
+fn a_job_passes_its_doubt_to_a_later_one_if_the_lost_history_had_time_to_run_that() {
+    // The restore comes after five hours, so the first job runs five hours late.
+    for (due_hours, is_sent) in [(9, false), (11, true)] {
+        let runtime = with_service::<reminders::Module>(Runtime::without_engine(), "reminders");
+        let mut shop = Shop::on(&Disk::memory(), &runtime, native_guest(&runtime, "reminders"));
+        let due_us = shop.cluster.log.time_us + due_hours * HOUR_US;
+        shop.call(&format!("plan(1, {due_us})"));
+        shop.restore(5);
+        assert!(shop.run_job());
+        shop.resume();
+
+        shop.cluster.log.time_us = due_us;
+        assert!(shop.run_job());
+        let id = shop.waiting()[0].id();
+        assert_eq!(shop.claim(&id).is_some(), is_sent, "due after {due_hours} hours");
+    }
 }
 
 #[test]
