@@ -89,7 +89,6 @@
 //! # Ok::<(), Failure>(())
 //! ```
 
-mod access;
 mod accounts;
 pub mod clock;
 pub mod documents;
@@ -106,6 +105,7 @@ pub mod outbox;
 pub mod parts;
 pub mod requests;
 mod result_set;
+mod row_access;
 pub mod rules;
 #[cfg(feature = "service")]
 #[doc(hidden)]

@@ -38,4 +38,4 @@ pub use relation::{AnyRelation, EntryCells, IndexColumns, SelectedTable};
 pub use sources::Sources;
 pub use stored::StoredFields;
 
-pub use crate::access::{DescribedEntry, EntryTypes, RowAccess};
+pub use crate::row_access::{DescribedEntry, EntryTypes, RowAccess};

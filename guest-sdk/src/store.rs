@@ -10,8 +10,8 @@ use std::ops::{Bound, RangeBounds};
 #[cfg(not(target_family = "wasm"))]
 use quorate_wire::outbound;
 
-use crate::access::RowAccess;
 use crate::key::Key;
+use crate::row_access::RowAccess;
 
 /// The maximum length of a key in bytes. A call with a longer key traps. The ends of a range may be
 /// one byte longer.

@@ -6,8 +6,8 @@ use std::ops::RangeBounds;
 use quorate_wire::migration::AccessKind;
 use quorate_wire::{Codec, DecodeError};
 
-use crate::access::RowAccess;
 use crate::key::{Key, StartsWith, encode_prefix};
+use crate::row_access::RowAccess;
 use crate::store::{self, Range, ReadStore, WriteStore};
 
 /// A map from `K` to `V` in the order of `K`. It uses all keys of the store that begin with its tag

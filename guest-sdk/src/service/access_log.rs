@@ -5,7 +5,7 @@ use quorate_wire::layout::Nodes;
 use quorate_wire::migration::{ACCESS_REPORT, AccessKind, AccessReport, RowTypes, TableUse};
 
 use super::sources::Sources;
-use crate::access::RowAccess;
+use crate::row_access::RowAccess;
 use crate::store::{VALUE_BYTES_MAX, WriteStore};
 
 /// A [`TableUse`] whose types are not described yet.

@@ -16,7 +16,7 @@ use quorate_wire::migration::{AccessKind, RELOCATION, Relocation};
 use super::access_log::AccessLog;
 use super::declared::{Declarations, Declared};
 use super::relocated;
-use crate::access::RowAccess;
+use crate::row_access::RowAccess;
 use crate::store::{Deletion, Job, PAGE_ROWS_MAX, Page, ReadStore, WriteStore};
 
 /// A store for the time of one call.

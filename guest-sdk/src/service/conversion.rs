@@ -6,9 +6,9 @@ use quorate_wire::migration::{COPY, CopyStep};
 use quorate_wire::{Codec, Failure, errors};
 
 use super::declared::Stepped;
-use crate::access::EntryTypes;
 use crate::index::IndexedTable;
 use crate::key::Key;
+use crate::row_access::EntryTypes;
 use crate::store::{WriteStore, prefix_end};
 use crate::table::Table;
 

@@ -14,10 +14,10 @@ use super::bytes::ByteTable;
 use super::conversion::Conversion;
 use super::queue::JobHandler;
 use super::sources::Sources;
-use crate::access::{EntryTypes, named_parts};
 use crate::index::IndexedTable;
 use crate::key::Key;
 use crate::machine::{Context, undecodable};
+use crate::row_access::{EntryTypes, named_parts};
 use crate::store::{ReadStore, WriteStore};
 use crate::table::Table;
 

@@ -7,10 +7,10 @@ use quorate_wire::outbound::{Answer, AnswerPayload, HookDeclaration, OutboxDecla
 use quorate_wire::{Api, Codec, Failure};
 
 use super::bytes::{KeyBytes, ValueBytes};
-use crate::access::EntryTypes;
 use crate::key::Key;
 use crate::machine::{Context, undecodable};
 use crate::outbox::Outbox;
+use crate::row_access::EntryTypes;
 use crate::store::{Job, WriteStore};
 
 /// [Jobs](Job) with keys of the type `K` and payloads of the type `P`. The function with the
