@@ -4,10 +4,21 @@
 //! [`Harness`](crate::testing::Harness).
 
 #[cfg(target_family = "wasm")]
-use crate::glue::accounts;
+use crate::glue::{accounts, claims};
 use crate::machine::Context;
 
 impl Context {
+    /// Returns a claim of the verified token with which the [`caller`](Self::caller) has logged in,
+    /// if the service names it, as in `#[service(claims = ["email"])]`. A claim that is no string
+    /// is returned as JSON, and one that is `null` or `false` as `None`. Only users of identity
+    /// providers have claims. A module that has this call needs release 0.7.0.
+    pub fn claim(&self, name: &str) -> Option<String> {
+        #[cfg(target_family = "wasm")]
+        return claims::get(name);
+        #[cfg(not(target_family = "wasm"))]
+        self.native_accounts.0.as_ref()?.claim(&self.caller, name)
+    }
+
     /// Returns the number of the user `'name'@'host'`. Numbers of users and roles are never reused,
     /// so a module should store them instead of names.
     pub fn find_user(&self, name: &str, host: &str) -> Option<u64> {

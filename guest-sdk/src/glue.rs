@@ -21,6 +21,7 @@ mod build_mark;
 use bindings::exports::quorate::machine::machine as exported;
 use bindings::quorate::machine::{context, events, jobs, store, trace as host_trace, types};
 
+pub use bindings::quorate::claims::claims;
 pub use bindings::quorate::machine::{accounts, trace::Level};
 
 /// The host's store, accessed through the imports.

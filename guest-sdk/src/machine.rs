@@ -1,5 +1,6 @@
 //! The trait that a module implements, and the types of its calls.
 
+use quorate_wire::roles::VISITOR;
 use quorate_wire::{
     Api, Codec, Constraint, DecodeError, Description, Failure, Finding, HttpAnswer, HttpRequest,
     Listing, Relation, RelationName, Reply, Value, errors,
@@ -284,6 +285,15 @@ impl Caller {
 
     /// A caller without any right. No user has its number.
     pub const NOBODY: Self = Self { id: u64::MAX, name: String::new(), roles: Vec::new() };
+
+    /// A caller who has not logged in, and reaches only public calls. No user has its number.
+    pub const VISITOR: Self = Self { id: VISITOR, name: String::new(), roles: Vec::new() };
+
+    /// Returns whether the caller has not logged in. All visitors have the same number, so a row
+    /// that belongs to that number belongs to all of them.
+    pub fn is_visitor(&self) -> bool {
+        self.id == VISITOR
+    }
 }
 
 impl Default for Caller {

@@ -10,6 +10,7 @@
 //! [`assert_golden`] checks that an encoding has not changed. [`assert_same_digest`] replays a log
 //! under different conditions, for property tests: the same log must give the same digest.
 
+mod access;
 mod accounts;
 #[cfg(feature = "service")]
 mod calls;

@@ -13,8 +13,9 @@ use crate::source_files;
 use crate::tables::type_name;
 
 /// The members of `Context` that tell nothing about the time.
-const TIMELESS_MEMBERS: [&str; 12] = [
+const TIMELESS_MEMBERS: [&str; 13] = [
     "caller",
+    "claim",
     "find_role",
     "find_user",
     "inactive_roles",

@@ -1,6 +1,7 @@
 //! The macros of the SDK. Modules use them through `quorate-guest`, with its feature `service`.
 
 mod call;
+mod call_options;
 mod clock;
 mod codec;
 mod data;
@@ -45,6 +46,8 @@ use syn::{Error, parse_macro_input};
 /// - `#[command(frees_space)]` marks a command that deletes rows. It still runs while a disk is
 ///   nearly full, and the service then needs release 0.6.0.
 /// - A function with `#[query]` runs on the client's frontend, and may take `&dyn ReadStore`.
+/// - `#[query(public)]` needs no login, and `#[query(role = "clerks")]` needs that role. A command
+///   has the same marks. Once a service has one, its calls without a mark need `USE MODULE`.
 /// - `#[table(a, b)]` shows a `Table` or `IndexedTable` to SELECT, with these names for the parts
 ///   of its key. Users with the privilege `USE MODULE` read it. With `visible = function`, a user
 ///   reads only the rows that this function allows, and in a guarded service needs no privilege.
@@ -68,7 +71,8 @@ use syn::{Error, parse_macro_input};
 ///
 /// The options `name`, `version`, `schema`, `migrates_from`, `serves`, `guarded` and `limits` set
 /// the fields of the `Description`, as in `#[service(schema = 2, migrates_from = [1])]`. By
-/// default, name and version are those of the crate, and the schema is 1.
+/// default, name and version are those of the crate, and the schema is 1. `claims = ["email"]`
+/// names the claims that `Context::claim` returns. Marks and claims need release 0.7.0.
 #[proc_macro_attribute]
 pub fn service(options: TokenStream, item: TokenStream) -> TokenStream {
     let expanded = service::expand(options.into(), parse_macro_input!(item));

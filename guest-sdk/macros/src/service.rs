@@ -12,6 +12,7 @@ use syn::{
 };
 
 use crate::call::Call;
+use crate::call_options::{CallOptions, refuse_access};
 use crate::clock::Helpers;
 use crate::fields::doc;
 use crate::store::{Store, StoreOptions, conditions};
@@ -27,6 +28,8 @@ struct Found {
     calls: BTreeMap<String, Call>,
     /// The names of the commands that free space.
     removals: Vec<String>,
+    /// The name and the access of each call that has a mark, as expressions of pairs.
+    marks: Vec<TokenStream>,
     hooks: BTreeMap<&'static str, Ident>,
     helpers: Helpers,
     tables: Vec<Table>,
@@ -84,17 +87,6 @@ fn check_unconditional(attributes: &[Attribute]) -> Result<()> {
     }
 }
 
-/// Reads the options of a function's attribute. Only `command` has one.
-fn frees_space(role: &str, attribute: &Attribute) -> Result<bool> {
-    if role != "command" || attribute.meta.require_path_only().is_ok() {
-        return attribute.meta.require_path_only().map(|_| false);
-    }
-    if attribute.parse_args::<Ident>().is_ok_and(|option| option == "frees_space") {
-        return Ok(true);
-    }
-    Err(Error::new_spanned(attribute, "write `#[command]` or `#[command(frees_space)]`"))
-}
-
 /// The options of the attribute.
 #[derive(Default)]
 struct Settings {
@@ -106,8 +98,8 @@ struct Settings {
 
 impl Settings {
     fn of(options: TokenStream) -> Result<Self> {
-        const USAGE: &str = "the options are name, version, schema, migrates_from, serves, guarded \
-                             and limits, as in `#[service(schema = 2, guarded = true)]`";
+        const USAGE: &str = "the options are name, version, schema, migrates_from, serves, \
+                             guarded, claims and limits, as in `#[service(schema = 2)]`";
         let parser = Punctuated::<MetaNameValue, Token![,]>::parse_terminated;
         let parsed = parser.parse2(options.clone());
         let mut settings = Self::default();
@@ -121,6 +113,8 @@ impl Settings {
                 "name" | "version" | "migrates_from" | "serves" => {
                     quote!(description.#path = ::core::convert::Into::into(#value);)
                 }
+                // The claims are a part of the interface, and not of the description.
+                "claims" => TokenStream::new(),
                 _ => return Err(Error::new_spanned(path, USAGE)),
             });
         }
@@ -141,6 +135,9 @@ impl Found {
             }
         };
         check_unconditional(&function.attrs)?;
+        if !matches!(role, "command" | "query") {
+            refuse_access(role, &attribute)?;
+        }
         match role {
             "convert" => return self.store.add_conversion(function, &attribute),
             "job" => return self.store.add_job(function, &attribute),
@@ -148,14 +145,19 @@ impl Found {
             "hook" => return self.store.add_hook(function, &attribute),
             _ => {}
         }
-        let frees_space = frees_space(role, &attribute)?;
         let ident = &function.sig.ident;
         let other = if HOOKS.contains(&role) {
+            attribute.meta.require_path_only()?;
             self.hooks.insert(role, ident.clone())
         } else {
+            let options = CallOptions::of(&attribute, role == "command")?;
             let call = Call::new(function, role == "command", &self.helpers)?;
-            if frees_space {
-                self.removals.push(call.name.clone());
+            let name = &call.name;
+            if options.frees_space {
+                self.removals.push(name.clone());
+            }
+            if let Some(access) = options.access {
+                self.marks.push(quote!((::std::string::String::from(#name), #access)));
             }
             self.calls.insert(call.name.to_ascii_lowercase(), call).map(|other| other.ident)
         };
@@ -245,7 +247,7 @@ impl Found {
             })
             .unzip();
         let relations = self.tables.iter().map(Table::relation).collect::<Result<Vec<_>>>()?;
-        let methods = self.methods(&settings.statements);
+        let methods = self.methods(settings);
         let declarations = self.store.declarations(&StoreOptions {
             schema: settings.values.get("schema").cloned().unwrap_or_else(|| quote!(1)),
             migrates_from: settings.values.get("migrates_from").cloned(),
@@ -321,7 +323,9 @@ impl Found {
         }
     }
 
-    fn methods(&self, settings: &TokenStream) -> TokenStream {
+    fn methods(&self, Settings { statements, values }: &Settings) -> TokenStream {
+        let marks = &self.marks;
+        let claims = values.get("claims").cloned().unwrap_or_else(|| quote!([]));
         let check = self.hook("check").unwrap_or_else(|| {
             quote!(|_, _| ::core::result::Result::Ok(__sdk::CheckPage::default()))
         });
@@ -331,13 +335,16 @@ impl Found {
             fn describe() -> __sdk::Description {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
                 let mut description = __sdk::Description::new(name, version, 1);
-                #settings
+                #statements
                 __declarations().add_converted_schemas(&mut description.migrates_from);
                 __SERVICE.describe(description)
             }
 
             fn api() -> ::core::option::Option<__sdk::Api> {
-                let api = __declarations().complete(__SERVICE.api(), &[#(#visible_tables),*]);
+                let mut api = __declarations().complete(__SERVICE.api(), &[#(#visible_tables),*]);
+                api.access = ::std::collections::BTreeMap::from([#(#marks),*]);
+                let __claims: &[&str] = &#claims;
+                api.claims = __claims.iter().map(|it| ::std::string::String::from(*it)).collect();
                 ::core::option::Option::Some(api)
             }
 

@@ -26,7 +26,7 @@ pub const WIT: [(&str, &str); 7] = [
 type Package = (&'static [(&'static str, &'static str)], &'static str);
 
 /// The packages of the interface. A module imports only the functions that it calls.
-const PACKAGES: [Package; 11] = [
+const PACKAGES: [Package; 12] = [
     (&WIT, "state-machine"),
     (&[("cleanup.wit", include_str!("../../../wit/deps/documents/cleanup.wit"))], "imports"),
     (&[("requests.wit", include_str!("../../../wit/deps/session/requests.wit"))], "imports"),
@@ -38,6 +38,7 @@ const PACKAGES: [Package; 11] = [
     (&[("space.wit", include_str!("../../../wit/deps/space/space.wit"))], "imports"),
     (&[("watch.wit", include_str!("../../../wit/deps/watch/watch.wit"))], "imports"),
     (&[("outbox.wit", include_str!("../../../wit/deps/outbox/outbox.wit"))], "imports"),
+    (&[("claims.wit", include_str!("../../../wit/deps/claims/claims.wit"))], "imports"),
 ];
 
 /// The package of commit rules.

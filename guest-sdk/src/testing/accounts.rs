@@ -38,6 +38,11 @@ pub trait Accounts: Send + Sync {
     /// Returns the names of the roles that the caller has and that are not active.
     fn inactive_roles(&self, caller: &Caller) -> Vec<String>;
 
+    /// Returns a claim of the caller's token. By default, no caller has one.
+    fn claim(&self, _caller: &Caller, _name: &str) -> Option<String> {
+        None
+    }
+
     /// Implements [`Context::valid_until`](crate::Context::valid_until). The accounts are the only
     /// link from a native context to its host, and a new field would break the tests of modules.
     #[doc(hidden)]
@@ -80,6 +85,8 @@ struct Tables {
     given: BTreeSet<(u64, u64)>,
     /// The privileges of users and roles on the cluster.
     granted: BTreeSet<(u64, String)>,
+    /// The claims by their users and names.
+    claims: BTreeMap<(u64, String), String>,
 }
 
 impl Default for MemoryAccounts {
@@ -90,6 +97,7 @@ impl Default for MemoryAccounts {
             roles: BTreeMap::from(roles),
             given: BTreeSet::new(),
             granted: BTreeSet::new(),
+            claims: BTreeMap::new(),
         }))
     }
 }
@@ -123,6 +131,18 @@ impl MemoryAccounts {
     /// Grants a privilege on the cluster to a user or role.
     pub fn grant(&mut self, privilege: &str, id: u64) {
         Arc::make_mut(&mut self.0).granted.insert((id, privilege.to_ascii_uppercase()));
+    }
+
+    /// Puts a claim into the token of a user. A module sees only the claims that it names.
+    pub fn set_claim(&mut self, user: u64, name: &str, value: &str) {
+        Arc::make_mut(&mut self.0).claims.insert((user, name.to_owned()), value.to_owned());
+    }
+
+    pub(super) fn with_claims_among(mut self, names: &[String]) -> Self {
+        if !self.0.claims.is_empty() {
+            Arc::make_mut(&mut self.0).claims.retain(|(_, name), _| names.contains(name));
+        }
+        self
     }
 
     /// Returns the caller for a user with these active roles and `public`, for
@@ -170,6 +190,10 @@ impl Accounts for MemoryAccounts {
         let own = self.0.given.iter().filter(|(user, _)| *user == caller.id);
         let inactive = own.filter(|(_, role)| !caller.roles.contains(role));
         inactive.filter_map(|(_, role)| self.0.roles.get(role).cloned()).collect()
+    }
+
+    fn claim(&self, caller: &Caller, name: &str) -> Option<String> {
+        self.0.claims.get(&(caller.id, name.to_owned())).cloned()
     }
 }
 

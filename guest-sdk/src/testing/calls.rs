@@ -75,6 +75,10 @@ impl<M: Machine> Harness<M> {
     pub fn live_events(&self, topic: &str) -> Vec<Json> {
         let is_declared = M::api().is_some_and(|api| api.topic(topic).is_some());
         assert!(is_declared, "the module declares no live topic '{topic}'");
+        if self.caller.is_visitor() {
+            return Vec::new();
+        }
+
         let events = self.events.iter().filter(|event| event.topic == topic);
         let bodies = events.filter_map(|event| LiveBody::unpack(&event.body).ok());
         let seen = bodies.filter(|body| body.audience.includes(self.caller.id, &self.caller.roles));

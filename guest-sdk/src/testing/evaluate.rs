@@ -142,6 +142,10 @@ impl<M: Machine> Harness<M> {
         turn: Option<&[u8]>,
         waiting: &[HttpRequest],
     ) -> Ended<M::Command> {
+        if let Err(refusal) = self.check_request(&self.caller, request) {
+            return Ended::Decided(Err(refusal), BTreeSet::new());
+        }
+
         // The documents as the host has them, and as the module gets them.
         let (mut documents, mut passed) = (Vec::new(), Vec::<Document>::new());
         // The documents of a tentative write. The seed stays the same while there are any.

@@ -93,7 +93,7 @@ impl<M: Machine> Harness<M> {
 
     fn run_watched(&self, query: &WatchedQuery) -> (Result<Reply, Failure>, Dependencies) {
         let host = Arc::new(WatchingHost {
-            accounts: self.accounts.clone(),
+            accounts: self.accounts_of_module(),
             has_named_time: AtomicBool::new(false),
             valid_until_us: AtomicU64::new(u64::MAX),
         });
@@ -111,7 +111,8 @@ impl<M: Machine> Harness<M> {
             has_clock.set(true);
             &context
         };
-        let evaluation = M::evaluate_lazily(&self.session, &fetch, &store, request, &[]);
+        let evaluation = (self.check_request(&query.caller, request))
+            .and_then(|()| M::evaluate_lazily(&self.session, &fetch, &store, request, &[]));
         if has_clock.get() && !host.has_named_time.load(Ordering::Relaxed) {
             host.native_valid_until(self.time_us.saturating_add(CLOCK_INTERVAL_US));
         }
@@ -192,6 +193,10 @@ impl Accounts for WatchingHost {
 
     fn inactive_roles(&self, caller: &Caller) -> Vec<String> {
         self.accounts.inactive_roles(caller)
+    }
+
+    fn claim(&self, caller: &Caller, name: &str) -> Option<String> {
+        self.accounts.claim(caller, name)
     }
 
     fn native_valid_until(&self, time_us: u64) {

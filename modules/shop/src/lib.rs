@@ -6,7 +6,7 @@ mod tests;
 quorate_guest::export!(shop::Module);
 
 /// Sells orders, which a payment provider charges and refunds.
-#[quorate_guest::service]
+#[quorate_guest::service(claims = ["email", "email_verified"])]
 pub mod shop {
     use quorate_guest::outbox::{Answer, Outbox, Request, Webhook};
     use quorate_guest::*;
@@ -41,8 +41,29 @@ pub mod shop {
         cents: u32,
     }
 
+    /// A caller, as a function sees it.
+    #[derive(Data, Codec)]
+    struct Guest {
+        id: u64,
+        name: String,
+        is_visitor: bool,
+        email: Option<String>,
+        is_verified: bool,
+    }
+
+    #[derive(Data, Codec)]
+    struct Signature {
+        number: u64,
+        text: String,
+        guest: Guest,
+    }
+
     #[table(id)]
     const ORDERS: Table<u64, Order> = Table::new(1);
+    #[table(id)]
+    const GUESTBOOK: Table<u64, Signature> = Table::new(2);
+    /// The only row has the key 0, and the number of the last signature.
+    const LAST_SIGNATURE: Table<u64, u64> = Table::new(3);
 
     const CHARGES: Outbox<u64, u32> = Outbox::new("charges", "payments").repeat_for_hours(23);
     const REFUNDS: Outbox<u64, ()> = Outbox::new("refunds", "payments").repeat_for_hours(23);
@@ -167,5 +188,52 @@ pub mod shop {
     #[query]
     fn status(store: &dyn ReadStore, order: u64) -> Result<Order, Failure> {
         find(store, order)
+    }
+
+    /// Returns the caller.
+    #[query(public)]
+    fn whoami(context: &Context) -> Guest {
+        Guest {
+            id: context.caller.id,
+            name: context.caller.name.clone(),
+            is_visitor: context.caller.is_visitor(),
+            email: my_email(context),
+            is_verified: context.claim("email_verified").is_some(),
+        }
+    }
+
+    /// Returns the address in the token of any user.
+    #[query(role = "public")]
+    fn my_email(context: &Context) -> Option<String> {
+        context.claim("email")
+    }
+
+    /// Writes into the guestbook.
+    #[command(public)]
+    fn sign(context: &Context, store: &mut dyn WriteStore, text: String) -> Signature {
+        let number = LAST_SIGNATURE.get(store, &0).unwrap_or(0) + 1;
+        let signature = Signature { number, text, guest: whoami(context) };
+        LAST_SIGNATURE.put(store, &0, &number);
+        GUESTBOOK.put(store, &number, &signature);
+        signature
+    }
+
+    /// Returns how often the guestbook was signed.
+    #[query(public)]
+    fn signatures(store: &dyn ReadStore) -> u64 {
+        LAST_SIGNATURE.get(store, &0).unwrap_or(0)
+    }
+
+    /// Returns a signature.
+    #[query(role = "clerks")]
+    fn signature(store: &dyn ReadStore, number: u64) -> Result<Signature, Failure> {
+        let missing = || Failure::of(errors::NOT_FOUND, format!("there is no signature {number}"));
+        GUESTBOOK.get(store, &number).ok_or_else(missing)
+    }
+
+    /// Removes a signature.
+    #[command(role = "clerks")]
+    fn erase(store: &mut dyn WriteStore, number: u64) {
+        GUESTBOOK.delete(store, &number);
     }
 }

@@ -1,8 +1,8 @@
-//! Tests of the shop, and with it of the harness's requests, answers and webhooks.
+//! Tests of the shop, and with it of the harness's requests, answers, webhooks and callers.
 
 use quorate_guest::outbox::{Answer, Response};
 use quorate_guest::testing::{Harness, json};
-use quorate_guest::{Failure, Machine, errors};
+use quorate_guest::{Caller, Evaluation, Failure, Machine, Request, errors};
 
 use crate::shop::Module;
 
@@ -56,5 +56,97 @@ fn a_webhook_reaches_its_hook_which_is_no_call() -> Result<(), Failure> {
     let called = shop.call("payment_event", json!({}));
     assert!(called.is_err_and(|failure| errors::NOT_FOUND.is(&failure)));
     assert!(Module::api().is_some_and(|api| api.call("payment_event").is_none()));
+    Ok(())
+}
+
+const ANN: u64 = 100;
+const CLERKS: u64 = 101;
+
+fn shop_with_accounts() -> Harness<Module> {
+    let mut shop = Harness::<Module>::new();
+    shop.accounts.add_user(ANN, "ann");
+    shop.accounts.add_role(CLERKS, "clerks");
+    shop
+}
+
+/// Returns the code of a refusal, or 0.
+fn code<T>(outcome: Result<T, Failure>) -> u16 {
+    outcome.err().map_or(0, |failure| failure.code)
+}
+
+#[test]
+fn each_caller_reaches_only_its_calls_in_json_and_in_sql() {
+    let mut shop = shop_with_accounts();
+    let codes = |shop: &mut Harness<Module>, caller: Caller| {
+        shop.caller = caller;
+        [
+            code(shop.call("sign", json!({"text": "hello"}))),
+            code(shop.text("call SIGNATURES()")),
+            code(shop.call("my_email", json!({}))),
+            code(shop.text("CALL Erase(1)")),
+            code(shop.call("forget", json!({"order": 7}))),
+        ]
+    };
+    let (user, clerk) = (shop.accounts.caller(ANN, &[]), shop.accounts.caller(ANN, &[CLERKS]));
+
+    assert_eq!(codes(&mut shop, Caller::VISITOR), [0, 0, 1045, 1045, 1045]);
+    assert_eq!(code(shop.rows("shop.guestbook", &[])), 1045);
+    assert_eq!(codes(&mut shop, user.clone()), [0, 0, 0, 5203, 5203]);
+    assert_eq!(codes(&mut shop, clerk), [0, 0, 0, 0, 5203]);
+    shop.accounts.grant("USE MODULE", ANN);
+    assert_eq!(codes(&mut shop, user), [0, 0, 0, 5203, 0]);
+}
+
+#[test]
+fn a_watch_and_a_waiting_command_end_with_their_role() -> Result<(), Failure> {
+    let mut shop = shop_with_accounts();
+    shop.call("sign", json!({"text": "hello"}))?;
+    shop.caller = shop.accounts.caller(ANN, &[CLERKS]);
+    let mut watch = shop.watch("signature", json!({"number": 1}));
+    assert_eq!(watch.next(&mut shop).map(code), Some(0));
+    let Evaluation::Command(erase) = shop.evaluate(Request::Text("CALL erase(1)"))? else {
+        panic!("erase is a command");
+    };
+
+    shop.accounts.remove(CLERKS);
+    assert_eq!(watch.next(&mut shop).map(code), Some(5203));
+    assert_eq!(code(shop.apply(&erase)), 5203);
+    Ok(())
+}
+
+#[test]
+fn commands_queries_and_watches_see_claims_and_tell_a_visitor() -> Result<(), Failure> {
+    let mut shop = shop_with_accounts();
+    shop.accounts.set_claim(ANN, "email", "ann@shop.example");
+    let ann = shop.accounts.caller(ANN, &[]);
+    for (caller, email) in [(ann, json!("ann@shop.example")), (Caller::VISITOR, json!(null))] {
+        shop.caller = caller;
+        let guest = shop.call("whoami", json!({}))?;
+        assert_eq!([&guest["is_visitor"], &guest["email"]], [&json!(email.is_null()), &email]);
+        assert_eq!(shop.call("sign", json!({"text": "hello"}))?["guest"], guest);
+        assert_eq!(shop.watch("whoami", json!({})).next(&mut shop), Some(Ok(guest)));
+    }
+    shop.assert_replays();
+    Ok(())
+}
+
+#[quorate_guest::service(claims = ["email"])]
+mod curious {
+    use quorate_guest::Context;
+
+    #[command]
+    fn read(context: &Context, claim: String) -> Option<String> {
+        context.claim(&claim)
+    }
+}
+
+#[test]
+fn a_service_sees_only_the_claims_that_it_names() -> Result<(), Failure> {
+    let mut service = Harness::<curious::Module>::new();
+    for claim in ["email", "phone"] {
+        service.accounts.set_claim(service.caller.id, claim, "known");
+    }
+    assert_eq!(service.call("read", json!({"claim": "email"}))?, "known");
+    assert_eq!(service.call("read", json!({"claim": "phone"}))?, json!(null));
     Ok(())
 }
