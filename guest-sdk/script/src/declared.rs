@@ -13,6 +13,7 @@ pub struct DeclaredService {
     pub schema: u32,
     pub serves: Vec<u32>,
     pub guarded: bool,
+    pub claims: Vec<String>,
     pub fuel: Option<u64>,
     pub memory_bytes: Option<u64>,
     pub types: Vec<Type>,
@@ -34,6 +35,8 @@ pub struct DeclaredCall {
     pub doc: String,
     pub is_command: bool,
     pub frees_space: bool,
+    pub is_public: bool,
+    pub role: Option<String>,
     /// A struct with the arguments.
     pub arguments: u32,
     pub result: u32,

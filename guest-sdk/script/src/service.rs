@@ -15,6 +15,7 @@ use std::cell::Cell;
 use calls::{ScriptCall, ScriptQueue};
 use migrations::ScriptConversion;
 use outboxes::ScriptOutbox;
+use quorate_guest::access::Access;
 use quorate_guest::service::{
     Declarations, Dispatcher, Invocation, Sources, declare_removal, field, http_failure,
 };
@@ -134,7 +135,18 @@ impl Machine for ScriptMachine {
     fn api() -> Option<Api> {
         let tables = program().declared.tables.iter();
         let visible = tables.filter_map(|table| Some((table.name.as_str(), table.visible_source?)));
-        Some(declarations().complete(dispatcher().api(), &Vec::from_iter(visible)))
+        let mut api = declarations().complete(dispatcher().api(), &Vec::from_iter(visible));
+
+        for call in &program().declared.calls {
+            let access = match &call.role {
+                Some(role) => Access::Role(role.clone()),
+                None if call.is_public => Access::Public,
+                None => continue,
+            };
+            api.access.insert(call.name.clone(), access);
+        }
+        api.claims.clone_from(&program().declared.claims);
+        Some(api)
     }
 
     fn evaluate(

@@ -82,10 +82,14 @@ function segmentsOf(memory: Uint8Array): [number, Uint8Array][] {
 }
 
 /**
- * Returns the runtime without the import of outboxes, which would need a newer cluster. A service
- * without an outbox never calls it, so an older import of the same type takes its place.
+ * Returns the runtime without the imports that this service never calls, and that would need a
+ * newer cluster. An older import of the same type takes the place of each.
  */
-function withoutOutboxImport(module: Uint8Array): Uint8Array {
+function withoutUnusedImports(module: Uint8Array, { outboxes, claims }: Description): Uint8Array {
+  const standIns = new Map<string, string>();
+  if (!outboxes?.length) standIns.set("quorate:outbox/outbox@0.7.0", "may");
+  if (!claims?.length) standIns.set("quorate:claims/claims@0.7.0", "find-role");
+
   const renamed = (id: number, content: Uint8Array): Uint8Array => {
     if (id !== SECTION.import) return content;
     const [input, out] = [new Reader(content), new Writer()];
@@ -96,8 +100,8 @@ function withoutOutboxImport(module: Uint8Array): Uint8Array {
     );
     out.unsigned(imports.length);
     for (const [from, name, kind, type] of imports) {
-      if (from.startsWith("quorate:outbox/"))
-        out.text("quorate:machine/accounts@0.1.0").text("may");
+      const standIn = standIns.get(from);
+      if (standIn) out.text("quorate:machine/accounts@0.1.0").text(standIn);
       else out.text(from).text(name);
       out.byte(kind).unsigned(type);
     }
@@ -142,8 +146,7 @@ export function snapshot({ script, lines }: Bundle): { module: Uint8Array; heapB
     const heapBytes = runtime.quorate_load();
     const memory = new Uint8Array(runtime.memory.buffer).slice();
     const description = resultOf(runtime, runtime.quorate_description());
-    const { outboxes }: Description = JSON.parse(Buffer.from(description).toString());
-    const code = outboxes?.length ? file : withoutOutboxImport(file);
+    const code = withoutUnusedImports(file, JSON.parse(Buffer.from(description).toString()));
     return { module: withMemory(code, memory, description), heapBytes };
   });
 }

@@ -1,21 +1,34 @@
 import { host } from "./host.ts";
 
 /** The user for whom a call runs. A job runs for the host itself, whose `id` is 0. */
-export interface Caller {
+export interface Caller<Claim extends string = never> {
+  readonly isVisitor: false;
   /** The number of the user, which is never reused. Store it instead of the name. */
   readonly id: bigint;
   readonly name: string;
   /** The numbers of the active roles. */
   readonly roles: readonly bigint[];
+  /**
+   * The claims that the service names, from the verified token of an identity provider. A claim
+   * that is no string is its JSON. One that is `null` or `false` is missing.
+   */
+  readonly claims: { readonly [Name in Claim]?: string };
+}
+
+/** The caller of a public call, if it has not logged in. It has no `id` and no `name`. */
+export interface Visitor<Claim extends string = never> {
+  readonly isVisitor: true;
+  readonly roles: readonly bigint[];
+  readonly claims: { readonly [Name in Claim]?: undefined };
 }
 
 /** The facts of a call, which are equal on all frontends. For its time, use `Date`. */
-export interface Context {
+export interface Context<Who = Caller> {
   /** The log sequence number of the command. A query has that of the state which it reads. */
   readonly lsn: bigint;
   /** The schema of the stored rows. It is the old one while a migration goes on in steps. */
   readonly schema: number;
-  readonly caller: Caller;
+  readonly caller: Who;
   /** Returns the number of the user `'name'@'host'`. */
   findUser(name: string, host?: string): bigint | undefined;
   /** Returns the number of a role. */

@@ -35,12 +35,15 @@ export interface DeclaredService extends Documented {
   schema: number;
   serves: readonly number[];
   guarded: boolean;
+  claims: readonly string[];
   fuel: number | undefined;
   memory_bytes: number | undefined;
   calls: (Documented & {
     name: string;
     is_command: boolean;
     frees_space: boolean;
+    is_public: boolean;
+    role?: string;
     arguments: Type<unknown>;
     result: Type<unknown>;
     function: AnyFunction;

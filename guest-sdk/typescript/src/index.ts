@@ -1,6 +1,7 @@
 // The SDK for Quorate modules in TypeScript. A service imports it as "#quorate".
 
-export type { Caller, Context } from "./context.ts";
+export type { Access } from "./access.ts";
+export type { Caller, Context, Visitor } from "./context.ts";
 export type { Queue, Topic } from "./events.ts";
 export { type ErrorCode, type ErrorName, Failure } from "./failure.ts";
 export type { Key, Range } from "./keys.ts";

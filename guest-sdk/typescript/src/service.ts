@@ -1,4 +1,5 @@
-import type { Context } from "./context.ts";
+import { type Access, checkedAccess, checkedClaims } from "./access.ts";
+import type { Caller, Context, Visitor } from "./context.ts";
 import {
   type AnyFunction,
   begin,
@@ -28,13 +29,18 @@ declare const signature: unique symbol;
 
 const MIB = 2 ** 20;
 
-export interface ServiceOptions {
+export interface ServiceOptions<Claim extends string = never> {
   /** The version of the stored rows. It is 1 at first, and rises with each conversion. */
   readonly schema?: number;
   /** The old schemas that the host converts or migrates in steps, while the module serves. */
   readonly serves?: readonly number[];
-  /** Lets every user call the module. Its functions, also `visible`, check `context.caller`. */
+  /**
+   * Lets every user call the module, unless a call has an `access`. Its functions, also `visible`,
+   * check `context.caller`.
+   */
   readonly guarded?: boolean;
+  /** The claims of a user's token that `context.caller.claims` has. They enter the log. */
+  readonly claims?: readonly Claim[];
   /** The limits of one call. By default, those are 100 million units of fuel and 64 MiB. */
   readonly limits?: { readonly fuel?: number; readonly memoryBytes?: number };
 }
@@ -45,7 +51,9 @@ export interface Call<Name extends string, Args, Result> {
   readonly [signature]?: { args: Args; result: Result };
 }
 
-interface Signature<A, R> {
+interface Signature<A, R, Mark> {
+  /** The callers that may make the call. */
+  readonly access?: Mark;
   /** The arguments. SQL can also give them by position, in this order. */
   readonly args?: A;
   readonly result?: Type<R>;
@@ -54,12 +62,17 @@ interface Signature<A, R> {
 /** A function that must return plain `void` could return anything, which no client would get. */
 type Returned<R> = R | (undefined extends R ? undefined : never);
 
-type Handler<A, R> = (args: Row<A>, context: Context) => NoInfer<Returned<R>>;
+/** Only a call that may be public can have a visitor. */
+type CallerOf<Claim extends string, Mark> = "public" extends Mark
+  ? Caller<Claim> | Visitor<Claim>
+  : Caller<Claim>;
+
+type Handler<A, R, Who> = (args: Row<A>, context: Context<NoInfer<Who>>) => NoInfer<Returned<R>>;
 
 type NoFields = Record<never, never>;
 
 /** Declares the parts of a module. Call its methods at the top of a file. */
-export class Service {
+export class Service<Claim extends string = never> {
   /**
    * Declares a table. `tag` is a number up to 254 that no other table or index has. It tells the
    * table's rows from all others in the store, so keep it in later versions.
@@ -67,7 +80,7 @@ export class Service {
   table<const K extends KeyParts, R>(
     tag: number,
     name: string,
-    options: TableOptions<K, R>,
+    options: TableOptions<K, R, Claim>,
   ): Table<K, R> {
     checkOptions(options, ["key", "row", "visible", "hidden", "renamedFrom"]);
     const { tables } = declared();
@@ -109,12 +122,17 @@ export class Service {
    * Declares a call that changes rows. It runs on every frontend, and is all or nothing. With
    * `freesSpace`, it still runs while a disk is nearly full.
    */
-  command<const Name extends string, const A extends Fields = NoFields, R = void>(
+  command<
+    const Name extends string,
+    const A extends Fields = NoFields,
+    R = void,
+    Mark extends Access = never,
+  >(
     name: Name,
-    signature: Signature<A, R> & { readonly freesSpace?: boolean },
-    run: Handler<A, R>,
+    signature: Signature<A, R, Mark> & { readonly freesSpace?: boolean },
+    run: Handler<A, R, CallerOf<Claim, Mark>>,
   ): Call<Name, Row<A>, R> {
-    checkOptions(signature, ["args", "result", "freesSpace"]);
+    checkOptions(signature, ["access", "args", "result", "freesSpace"]);
     return addCall(name, signature, run, {
       is_command: true,
       frees_space: signature.freesSpace ?? false,
@@ -122,12 +140,17 @@ export class Service {
   }
 
   /** Declares a call that only reads. It runs on the frontend of its client. */
-  query<const Name extends string, const A extends Fields = NoFields, R = void>(
+  query<
+    const Name extends string,
+    const A extends Fields = NoFields,
+    R = void,
+    Mark extends Access = never,
+  >(
     name: Name,
-    signature: Signature<A, R>,
-    run: Handler<A, R>,
+    signature: Signature<A, R, Mark>,
+    run: Handler<A, R, CallerOf<Claim, Mark>>,
   ): Call<Name, Row<A>, R> {
-    checkOptions(signature, ["args", "result"]);
+    checkOptions(signature, ["access", "args", "result"]);
     return addCall(name, signature, run, { is_command: false, frees_space: false });
   }
 
@@ -245,13 +268,14 @@ export class Service {
 
 function addCall<Name extends string>(
   name: Name,
-  signature: Signature<Fields, unknown>,
+  signature: Signature<Fields, unknown, Access>,
   run: AnyFunction,
   role: { is_command: boolean; frees_space: boolean },
 ): { name: Name } {
   const { calls } = declared();
   const call = {
     ...role,
+    ...checkedAccess(signature.access),
     name: checkedName(name, "a call"),
     doc: "",
     arguments: structOf(signature.args ?? {}),
@@ -268,9 +292,11 @@ function addCall<Name extends string>(
 }
 
 /** Begins the one service of a module. Its name and version are those of `package.json`. */
-export function service(options: ServiceOptions = {}): Service {
-  checkOptions(options, ["schema", "serves", "guarded", "limits"]);
-  const { schema = 1, serves = [], guarded = false, limits = {} } = options;
+export function service<const Claim extends string = never>(
+  options: ServiceOptions<Claim> = {},
+): Service<Claim> {
+  checkOptions(options, ["schema", "serves", "guarded", "claims", "limits"]);
+  const { schema = 1, serves = [], guarded = false, claims = [], limits = {} } = options;
   checkOptions(limits, ["fuel", "memoryBytes"]);
   const { fuel, memoryBytes } = limits;
   const declaration: DeclaredService = {
@@ -278,6 +304,7 @@ export function service(options: ServiceOptions = {}): Service {
     schema: checkedSchema(schema),
     serves: serves.map(checkedSchema),
     guarded,
+    claims: checkedClaims(claims),
     fuel,
     memory_bytes:
       memoryBytes && checkedNumber(memoryBytes, 4 * MIB, 256 * MIB, "limits.memoryBytes"),
@@ -290,5 +317,5 @@ export function service(options: ServiceOptions = {}): Service {
     conversions: [],
   };
   begin(declaration);
-  return describedBy(declaration, new Service());
+  return describedBy(declaration, new Service<Claim>());
 }

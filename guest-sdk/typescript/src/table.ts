@@ -1,6 +1,6 @@
 // Tables and their indexes. The rows are in the store, so a function sees only copies of them.
 
-import type { Context } from "./context.ts";
+import type { Caller, Context } from "./context.ts";
 import {
   type AnyFunction,
   checkedFunction,
@@ -28,7 +28,7 @@ import { checkedType, type Row, type Type } from "./types.ts";
 /** The number of rows in a page, unless its reader asks for another. */
 const PAGE_ROWS = 100;
 
-export interface TableOptions<K, R> {
+export interface TableOptions<K, R, Claim extends string = never> {
   /** The parts of the key. Rows are sorted by the first part, then by the second, and so on. */
   readonly key: K;
   readonly row: Type<R>;
@@ -36,7 +36,11 @@ export interface TableOptions<K, R> {
    * Lets SELECT read the table, and shows each user of the module the rows for which this returns
    * true. Without it, the table is private. The service's own functions always get all rows.
    */
-  readonly visible?: (row: NoInfer<R>, key: Key<NoInfer<K>>, context: Context) => boolean;
+  readonly visible?: (
+    row: NoInfer<R>,
+    key: Key<NoInfer<K>>,
+    context: Context<Caller<Claim>>,
+  ) => boolean;
   /** Keeps the table private even if it has `visible`. */
   readonly hidden?: boolean;
   /** Lets the table keep its rows under a new name. Name its first name, also later. */

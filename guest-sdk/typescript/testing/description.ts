@@ -23,7 +23,9 @@ export interface Description {
   /** The fuel that the service asks for. */
   fuel?: number | string | null;
   types: DescribedType[];
-  calls: { name: string; result: number }[];
+  /** A build of an earlier release has no claims, and no marks on its calls. */
+  claims?: string[];
+  calls: { name: string; result: number; is_public?: boolean; role?: string | null }[];
   topics: { name: string; event: number }[];
   /** A build of an earlier release has neither. */
   outboxes?: { name: string }[];

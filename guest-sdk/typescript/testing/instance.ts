@@ -36,6 +36,8 @@ export interface User {
   readonly name: string;
   readonly roles: readonly bigint[];
   readonly privileges: readonly string[] | "all";
+  /** The claims of the user's token. The service sees only those that it names. */
+  readonly claims?: Readonly<Record<string, string>>;
 }
 
 /** The world of one call. */
@@ -46,6 +48,8 @@ export interface Surroundings {
   schema: number;
   seed: Uint8Array;
   caller: User;
+  /** The claims that the service names. */
+  claimNames: readonly string[];
   /** The fuel of the call, which may be `Infinity`. */
   fuel: number;
   /** The numbers of all users and roles, by `'name'@'%'` and by name. */
@@ -357,6 +361,13 @@ export class Instance {
     };
     return {
       context: { current, seed: (out: number) => this.#putList(out, seed) },
+      claims: {
+        get: (start: number, length: number, out: number) => {
+          const name = this.#text(start, length);
+          const value = this.#around.claimNames.includes(name) ? caller.claims?.[name] : undefined;
+          this.#putOption(out, value === undefined ? undefined : Buffer.from(value));
+        },
+      },
       events: {
         emit: (
           topic: number,

@@ -41,3 +41,13 @@ app.query("c", { result: Row }, () => rows.get(key));
 app.command("d", {}, () => 1);
 // @ts-expect-error: the new row lacks fields
 rows.convert({ from: 2, row: t.u32 }, (old) => ({ cents: BigInt(old) }));
+// @ts-expect-error: there is no such access
+app.query("e", { access: "pubic" }, () => {});
+// @ts-expect-error: a visitor has no id
+app.query("f", { access: "public", result: t.u64 }, (_, { caller }) => caller.id);
+// @ts-expect-error: no client calls a job
+app.queue("g", { key: t.u32, access: "public" }, () => {});
+// @ts-expect-error: no client calls a hook
+app.hook("h", { access: "public" }, () => {});
+// @ts-expect-error: the service names no such claim
+service({ claims: ["email"] }).query("i", {}, (_, { caller }) => void caller.claims.phone);
