@@ -46,6 +46,14 @@ fn the_harness_shows_requests_and_gives_answers_and_webhooks() {
 }
 
 #[test]
+fn the_harness_admits_callers_by_access_and_gives_their_claims() {
+    let dir = crate::folder();
+    TypeScriptProject::of_sources(&dir.path().join("desk"), "desk")
+        .npm("test")
+        .expect(0, &["pass 4", "fail 0"]);
+}
+
+#[test]
 fn a_service_without_an_outbox_keeps_its_cluster_version() {
     let dir = crate::folder();
     let project = TypeScriptProject::new(&dir.path().join("tasks"), "tasks");
@@ -53,6 +61,7 @@ fn a_service_without_an_outbox_keeps_its_cluster_version() {
     for (line, needs) in [
         ("", "cluster version 9,"),
         ("app.outbox('a', { receiver: 'post', key: t.u8 }, () => {});", "cluster version 10,"),
+        ("app.query('a', { access: 'public' }, () => {});", "cluster version 10,"),
     ] {
         fs::write(project.folder.join(SERVICE), format!("{template}{line}")).expect("it writes");
         run_program(["module", "inspect", &project.component("1.0.0")]).expect(0, &[needs]);
@@ -135,6 +144,8 @@ fn the_build_names_the_line_and_the_reason_of_a_mistake() {
         ("entries.index(1, ['text']);", "the table entries or one of its indexes has the number 1"),
         ("t.option(t.u8.renamedFrom('old'));", "put renamedFrom at the end"),
         ("app.query('GET', {}, () => {});", "two calls are called 'get'"),
+        ("app.query('a', { access: 'pubic' as 'public' }, () => {});", "write access: \"public\""),
+        ("app.hook('a', { access: 'public' } as {}, () => {});", "there is no option 'access'"),
     ] {
         build(line).expect(1, &[&place, reason]);
     }

@@ -7,7 +7,7 @@ mod rows;
 
 use quorate_guest::api::Audience;
 use quorate_guest::service::{ValueBytes, emit_live};
-use quorate_guest::{Caller, glue, trace};
+use quorate_guest::{Context, glue, trace};
 
 use crate::engine::{self, Caught, Native, Value};
 use crate::service::scope::{self, ScopeStore};
@@ -42,7 +42,7 @@ pub static NATIVES: &[Native] = &[
     (c"send", 4, throwing!(send)),
     (c"lsn", 0, |_| Value::of_u64(with_context(|it| it.lsn))),
     (c"schema", 0, |_| Ok(Value::of_number(with_context(|it| it.schema).into()))),
-    (c"caller", 0, |_| with_context(|it| caller(&it.caller))),
+    (c"caller", 0, |_| with_context(caller)),
     (c"findUser", 2, find_user),
     (c"findRole", 1, find_role),
     (c"nameOf", 1, throwing!(name_of)),
@@ -65,7 +65,7 @@ fn item_at<T>(list: fn() -> &'static [T], position: &Value) -> &'static T {
     &list()[position.number().expect("the SDK passes a position") as usize]
 }
 
-fn with_context<T>(read: impl FnOnce(&quorate_guest::Context) -> T) -> T {
+fn with_context<T>(read: impl FnOnce(&Context) -> T) -> T {
     scope::with_context("a context", read)
 }
 
@@ -116,11 +116,23 @@ fn send(arguments: &[Value]) -> Converted<Value> {
     item_at(|| &program().outboxes, outbox).send(key, payload, request)
 }
 
-fn caller(Caller { id, name, roles }: &Caller) -> Caught<Value> {
-    let object = Value::object()?;
-    object.insert("id", Value::of_u64(*id)?)?;
-    object.insert("name", Value::of_text(name)?)?;
-    object.insert("roles", Value::of_items(roles.iter().copied().map(Value::of_u64))?)?;
+fn caller(context: &Context) -> Caught<Value> {
+    let (caller, object) = (&context.caller, Value::object()?);
+    object.insert("isVisitor", Value::of_bool(caller.is_visitor()))?;
+    // All visitors share one number, which a script must not take for that of a user.
+    if !caller.is_visitor() {
+        object.insert("id", Value::of_u64(caller.id)?)?;
+        object.insert("name", Value::of_text(&caller.name)?)?;
+    }
+    object.insert("roles", Value::of_items(caller.roles.iter().copied().map(Value::of_u64))?)?;
+
+    let claims = Value::dictionary()?;
+    for name in &program().declared.claims {
+        if let Some(value) = context.claim(name) {
+            claims.insert(name, Value::of_text(&value)?)?;
+        }
+    }
+    object.insert("claims", claims)?;
     Ok(object)
 }
 

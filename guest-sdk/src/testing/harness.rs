@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::fmt::Debug;
 use std::marker::PhantomData;
 
+use quorate_wire::api::{Api, call_of_command};
 use quorate_wire::contract::offers_lake;
 use quorate_wire::roles::{ROOT_ROLE, ROOT_USER};
 use quorate_wire::{
@@ -72,6 +73,7 @@ pub struct Harness<M> {
     pub(super) cleanups: Cleanups,
     pub(super) fuel: Fuel,
     pub(super) watched: Vec<WatchedQuery>,
+    pub(super) api: Api,
     machine: PhantomData<M>,
 }
 
@@ -113,6 +115,7 @@ impl<M: Machine> Harness<M> {
                 used: 0,
             },
             watched: Vec::new(),
+            api: M::api().unwrap_or_default(),
             machine: PhantomData,
         }
     }
@@ -207,7 +210,9 @@ impl<M: Machine> Harness<M> {
     /// # Errors
     /// Returns the refusal of the machine. The writes and events of the command are dropped.
     pub fn apply(&mut self, command: &M::Command) -> Result<Reply, Failure> {
-        self.work(Work::Command(command.pack()))
+        let command = command.pack();
+        self.check_call(&self.caller, &call_of_command(&command).unwrap_or_default())?;
+        self.work(Work::Command(command))
     }
 
     /// Runs all due jobs, including those that they add, each at its own log sequence number.
@@ -234,7 +239,7 @@ impl<M: Machine> Harness<M> {
     fn waits_after_leap(&self, job: &Job) -> bool {
         self.store.is_due_by_leap(job)
             && !offers_lake(&M::describe())
-            && !M::api().is_some_and(|api| api.ignores_leaps(&job.key))
+            && !self.api.ignores_leaps(&job.key)
     }
 
     /// Logs and applies a command or job.
@@ -260,7 +265,7 @@ impl<M: Machine> Harness<M> {
         }
         self.events.extend(self.store.savepoint());
         let Context { time_us, caller, .. } = context;
-        let accounts = self.accounts.clone();
+        let accounts = self.accounts_of_module();
         self.log.entries.push(Entry { time_us, caller, accounts, work });
         self.refresh_watched();
         outcome
@@ -275,6 +280,10 @@ impl<M: Machine> Harness<M> {
         relation: &str,
         constraints: &[Constraint],
     ) -> Result<Vec<Vec<Value>>, Failure> {
+        if self.caller.is_visitor() {
+            return Err(Failure::of(errors::ACCESS_DENIED, "a visitor reads no table; log in"));
+        }
+
         let wanted = relation_name(relation);
         let described = M::describe().relations.into_iter().find(|one| one.name == wanted);
         let described = match described {
@@ -432,7 +441,7 @@ impl<M: Machine> Harness<M> {
 
     pub(super) fn context(&self) -> Context {
         let (lsn, time_us, schema) = (self.lsn, self.time_us, self.schema);
-        let (caller, native_accounts) = (self.caller.clone(), self.accounts.native());
+        let (caller, native_accounts) = (self.caller.clone(), self.accounts_of_module().native());
         Context { lsn, time_us, schema, caller, native_accounts, ..Context::default() }
     }
 }

@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import type { Content } from "../src/message.ts";
 import type { Call } from "../src/service.ts";
+import { checkAccess, VISITOR } from "./access.ts";
 import { Reader, Writer } from "./bytes.ts";
 import { withCounter } from "./counting.ts";
 import { columnsOf, type Description, descriptionOf, jsonOf, typedValue } from "./description.ts";
@@ -123,6 +124,8 @@ export class Harness<Exports = AnyCalls> {
   now: Date = new Date("2030-01-01T00:00:00Z");
   /** The user of the next call. At first it is root, who has all privileges. */
   caller: User = ROOT;
+  /** The `caller` who has not logged in. */
+  readonly visitor: User = VISITOR;
   /**
    * The most fuel of a command or job: at first that of a module beside the default one. Set it to
    * the cluster's `module_fuel`, or to `Infinity` for the default module. The service's own
@@ -151,10 +154,14 @@ export class Harness<Exports = AnyCalls> {
     this.#schema = this.#description.schema;
   }
 
-  /** Returns the user with this name, who has these roles and privileges from now on. */
+  /** Returns the user with this name, who has these roles, privileges and claims from now on. */
   user(
     name: string,
-    rights: { roles?: readonly string[]; privileges?: readonly string[] } = {},
+    rights: {
+      roles?: readonly string[];
+      privileges?: readonly string[];
+      claims?: Readonly<Record<string, string>>;
+    } = {},
   ): User {
     const id = this.#numberOf(`'${name}'@'%'`);
     const roles = (rights.roles ?? []).map((role) => this.#numberOf(role));
@@ -163,6 +170,7 @@ export class Harness<Exports = AnyCalls> {
       name,
       roles: roles.sort((one, other) => Number(one - other)),
       privileges: rights.privileges ?? [],
+      claims: rights.claims ?? {},
     };
   }
 
@@ -172,7 +180,7 @@ export class Harness<Exports = AnyCalls> {
     ...[args]: ArgsOf<Calls<Exports>[Name]>
   ): ResultOf<Calls<Exports>[Name]> {
     const request = requestOf(name, args);
-    const { isCommand, bytes } = this.#run(this.caller, (it) => it.evaluate(request));
+    const { isCommand, bytes } = this.#evaluate(this.caller, name, request);
     const apply = (instance: Instance) => instance.apply(bytes);
     const reply = isCommand ? this.#runEntry(this.caller, apply, bytes.length) : bytes;
     return this.#resultOf(name, reply) as ResultOf<Calls<Exports>[Name]>;
@@ -190,9 +198,7 @@ export class Harness<Exports = AnyCalls> {
     const [request, caller] = [requestOf(name, args), this.caller];
     const run = (dependencies: Dependencies): unknown => {
       try {
-        const { isCommand, bytes } = this.#run(caller, (it) => it.evaluate(request), {
-          dependencies,
-        });
+        const { isCommand, bytes } = this.#evaluate(caller, name, request, dependencies);
         return isCommand ? unwatchable(name) : this.#resultOf(name, bytes);
       } catch (error) {
         if (error instanceof CallError) return error;
@@ -206,6 +212,11 @@ export class Harness<Exports = AnyCalls> {
 
   /** Returns the rows that `SELECT *` shows the caller, in the order of their keys. */
   select(table: string): Record<string, Cell>[] {
+    if (this.caller.id === VISITOR.id) {
+      const message = "a visitor reads no table; log in";
+      throw new CallError(401, { error: "ACCESS_DENIED", code: 1045, message });
+    }
+
     const { tables, types } = this.#description;
     const found = tables.find(({ name }) => name === table.toLowerCase());
     if (found?.role === "Hidden") {
@@ -331,6 +342,19 @@ export class Harness<Exports = AnyCalls> {
     return Number(this.#description.fuel ?? DEFAULT_FUEL);
   }
 
+  #evaluate(
+    caller: User,
+    name: string,
+    request: Uint8Array,
+    dependencies?: Dependencies,
+  ): ReturnType<Instance["evaluate"]> {
+    const evaluate = (instance: Instance) => {
+      checkAccess(this.#description, name, caller, this.#accounts);
+      return instance.evaluate(request);
+    };
+    return this.#run(caller, evaluate, { dependencies });
+  }
+
   #resultOf(name: string, reply: Uint8Array): unknown {
     const input = new Reader(reply);
     // The version of the reply and the kind of its body come first.
@@ -403,6 +427,7 @@ export class Harness<Exports = AnyCalls> {
         .update(String(this.#seeds++))
         .digest(),
       caller,
+      claimNames: this.#description.claims ?? [],
       fuel,
       accounts: this.#accounts,
       dependencies,
