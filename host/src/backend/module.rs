@@ -45,7 +45,7 @@ use crate::raft::ProposeError;
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Verdict};
 use crate::state_machine::{Active, AwaitedReply};
-use crate::types::{Action, Caller, Lsn, Outcome, Rejection, Room};
+use crate::types::{Action, Caller, CallerClaims, Lsn, Outcome, Rejection, Room};
 
 /// Maximum time by which an epilogue delays the answer to its request.
 const EPILOGUE_TIME: Duration = Duration::from_secs(3);
@@ -82,10 +82,10 @@ fn undeclared_room(request: &Request) -> Room {
 fn proposal(
     cluster: &Cluster,
     (context, request): (&StatementContext, &Request),
-    (action, room): (Action, Room),
+    (action, room, claims): (Action, Room, CallerClaims),
     deadline: Instant,
 ) -> impl Future<Output = Proposed> + use<> {
-    let (cluster, caller) = (cluster.clone(), context.caller.clone());
+    let (cluster, caller) = (cluster.clone(), Caller { claims, ..context.caller.clone() });
     let is_http = request.is_http();
     async move {
         let node = cluster.node();
@@ -270,7 +270,7 @@ impl Services {
         request: &Request,
         command: &PendingCommand,
     ) -> Result<Ended, Failure> {
-        let action = (command.action(), command.room);
+        let action = (command.action(), command.room, command.claims.clone());
         let proposed = proposal(&self.cluster, (context, request), action, context.deadline).await;
         self.conclude(context, request, proposed, &command.payload, &command.written).await
     }

@@ -11,6 +11,7 @@ mod backoff;
 mod call_batch;
 mod caller;
 pub mod cancel;
+mod claims;
 mod command;
 mod consensus;
 mod entry;
@@ -47,6 +48,7 @@ pub use backoff::Backoff;
 pub use call_batch::{BatchCommand, BatchResults, BatchedCall, CallBatch};
 pub use caller::Caller;
 pub use cancel::Cancel;
+pub use claims::CallerClaims;
 pub use command::{Action, Command, HostCommand, ModuleManifest};
 pub use consensus::{
     Entry, EntryPayload, EntryResponder, LeaderId, LogId, Membership, Peer, StoredMembership,

@@ -57,6 +57,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     rows.add("TakesEffect", time(view, order.when, plan.converts_first));
     add_changes(&mut rows, &plan);
     plan.new_receivers.iter().for_each(|name| rows.add("NewReceiver", name));
+    plan.new_claims.iter().for_each(|name| rows.add("NewClaim", name));
     plan.warnings.iter().for_each(|text| rows.add("Warning", text));
     add_facts(&mut rows, view, &plan, target);
     rows.add("ConvertsFirst", plan.converts_first);

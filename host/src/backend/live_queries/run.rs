@@ -50,6 +50,10 @@ impl RunKey {
         let mut bytes = [0; 16];
         let mut hasher = blake3::Hasher::new();
         hasher.update(query.digest.as_bytes()).update(&caller.map(Codec::pack).unwrap_or_default());
+        // Two tokens of one user may differ, and the bytes of a caller lack their claims.
+        if let Some(claims) = caller.and_then(|caller| caller.claims.values()) {
+            hasher.update(&claims.pack());
+        }
         hasher.finalize_xof().fill(&mut bytes);
         Self(u128::from_le_bytes(bytes))
     }

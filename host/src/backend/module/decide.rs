@@ -17,7 +17,7 @@ use crate::contract::PrefixedCall;
 use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
-use crate::types::{CallBatch, Caller, Feature, ModuleDigest, Room};
+use crate::types::{CallBatch, Caller, CallerClaims, Feature, ModuleDigest, Room};
 use crate::wasm::{
     Asked, ClientSession, Document, Evaluation, EvaluationNotes, Given, ReadError, Then,
 };
@@ -59,6 +59,8 @@ pub struct Decided {
     pub is_stateless: bool,
     /// The calls, if the command is a batch.
     pub batch: Option<CallBatch>,
+    /// The claims that enter the log with a command.
+    pub claims: CallerClaims,
 }
 
 /// The decision of a module about a request.
@@ -305,6 +307,12 @@ impl Services {
         evaluated: Evaluated,
     ) -> Result<Decided, Failure> {
         let is_stateless = evaluated.is_stateless_command();
+        let claims = match evaluated.resolved.active.module.api() {
+            Some(api) if evaluated.has_command() => {
+                context.caller.claims.for_command(&api.claims)?
+            }
+            _ => CallerClaims::None,
+        };
         let Evaluated { resolved, result, asked, reading, work, notes, begun, batch } = evaluated;
         let ResolvedRequest { view, active, .. } = resolved;
         let lsn = view.lsn().0;
@@ -366,6 +374,7 @@ impl Services {
             room: notes.room,
             is_stateless,
             batch,
+            claims,
         })
     }
 

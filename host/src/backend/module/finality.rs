@@ -14,7 +14,8 @@ use crate::cluster::modules::shares::CommandSize;
 use crate::session::{Answer, Request, StatementContext, Verdict};
 use crate::state_machine::UsedKey;
 use crate::types::{
-    Action, CallOrder, IdempotencyKey, KeyedCommand, ModuleDigest, OrderRole, Outcome, Room,
+    Action, CallOrder, CallerClaims, IdempotencyKey, KeyedCommand, ModuleDigest, OrderRole,
+    Outcome, Room,
 };
 
 /// Returns the verdict on this attempt alone.
@@ -105,7 +106,7 @@ impl Services {
         let size = CommandSize { bytes: 0, calls: 1 };
         let Ok(_admitted) = self.admit(context, size, 0).await else { return };
         let command = KeyedCommand { key, may_repeat: false, digest, payload: Bytes::new() };
-        let action = (Action::Keyed(command), Room::Takes);
+        let action = (Action::Keyed(command), Room::Takes, CallerClaims::None);
         let proposed = proposal(&self.cluster, (context, request), action, context.deadline).await;
         if let Ok((lsn, _)) = proposed {
             self.cluster.wait_written(lsn, context.deadline).await;

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::session::StatementContext;
-use crate::types::{Caller, Cancel};
+use crate::types::{Caller, CallerClaims, Cancel};
 use crate::wasm::Request;
 
 /// Maximum number of requests in the queue of one key.
@@ -87,7 +87,8 @@ impl<S> Queues<S> {
         let waiter = Arc::new(Waiter {
             request: Arc::clone(request),
             deadline: context.deadline,
-            caller: context.caller.clone(),
+            // The tasks of an engine have a token each, and should still share a command.
+            caller: Caller { claims: CallerClaims::None, ..context.caller.clone() },
             module: context.module.clone(),
             database: context.database.clone(),
             cancel: context.cancel.clone(),

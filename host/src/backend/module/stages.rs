@@ -33,8 +33,8 @@ use crate::session::trace::TimedStage;
 use crate::session::{Answer, Consistency, FollowUp, Request, StatementContext};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{
-    Action, BatchCommand, CallBatch, CallOrder, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest,
-    OrderRole, Rejection, Room,
+    Action, BatchCommand, CallBatch, CallOrder, CallerClaims, IdempotencyKey, KeyedCommand, Lsn,
+    ModuleDigest, OrderRole, Rejection, Room,
 };
 
 /// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
@@ -121,6 +121,8 @@ pub(super) struct PendingCommand {
     /// True if the module has made it from the request alone.
     is_stateless: bool,
     pub key: Option<IdempotencyKey>,
+    /// The claims of its caller that the module has named.
+    pub claims: CallerClaims,
     /// The calls, if the command is a batch. Then `payload` has the same in bytes.
     batch: Option<CallBatch>,
 }
@@ -411,8 +413,7 @@ impl<'a> StagedRequest<'a> {
             Ok(decided) => decided,
             Err(failure) => return self.go_alone_or_fail(failure),
         };
-        let Decided { lsn, digest, decision, follow_up, served, work, room, is_stateless, batch } =
-            decided;
+        let Decided { lsn, digest, decision, follow_up, served, work, room, .. } = decided;
         let is_after_command = matches!(decision, Decision::Command(..));
         self.follow_up = follow_up.map(|statement| FollowUp { statement, is_after_command });
         let (payload, written) = match decision {
@@ -431,9 +432,10 @@ impl<'a> StagedRequest<'a> {
             served,
             work,
             room: room.unwrap_or_else(|| undeclared_room(self.request)),
-            is_stateless,
+            is_stateless: decided.is_stateless,
             key,
-            batch,
+            claims: decided.claims,
+            batch: decided.batch,
         }))
     }
 

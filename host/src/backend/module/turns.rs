@@ -176,15 +176,15 @@ impl Services {
         context: &StatementContext,
         request: &Request,
         turn: &mut OwnTurn<'_>,
-        PendingCommand { digest, payload, written, served, room, .. }: &PendingCommand,
+        PendingCommand { digest, payload, written, served, room, claims, .. }: &PendingCommand,
     ) -> Result<Option<Ended>, Failure> {
         let companions: Vec<_> =
             served.iter().filter_map(|index| turn.offered.get(*index)).cloned().collect();
         let deadline =
             companions.iter().map(|waiter| waiter.deadline).fold(context.deadline, Ord::max);
         let action = Action::Module { digest: *digest, payload: payload.clone() };
-        let proposal =
-            super::proposal(&self.cluster, (context, request), (action, *room), deadline);
+        let command = (action, *room, claims.clone());
+        let proposal = super::proposal(&self.cluster, (context, request), command, deadline);
         let proposal = proposal.boxed().shared();
         let share =
             Arc::new(Share { proposal, payload: payload.clone(), written: written.for_answers() });

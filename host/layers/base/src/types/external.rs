@@ -6,6 +6,8 @@ use std::fmt;
 
 use quorate_wire::codec;
 
+use super::claims::CallerClaims;
+
 /// A security integration: an identity provider whose tokens the frontends accept.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Integration {
@@ -80,7 +82,7 @@ pub struct Group {
 }
 codec!(struct Group { name, roles });
 
-/// A user of whom only a verified token tells. The state has no row for it.
+/// A user of whom only a verified token tells. It has no account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExternalUser {
     /// The number of the integration that has accepted the token.
@@ -92,6 +94,8 @@ pub struct ExternalUser {
     pub name: String,
     /// The names of the user's groups, also of those without roles.
     pub groups: Vec<String>,
+    /// The claims of the token.
+    pub claims: CallerClaims,
 }
 
 /// A change of integrations or groups.

@@ -25,7 +25,7 @@ pub use builtin::{
     CLUSTER_ADMIN, DB_ADMIN, PUBLIC, ROOT_ROLE, ROOT_USER, SECURITY_ADMIN, USER_ADMIN,
 };
 pub(super) use builtin::{is_builtin, is_fixed};
-pub(super) use external::has_same_provider;
+pub(super) use external::{has_same_provider, is_external};
 pub(super) use hosts::is_pattern;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::roles::{actor, actor_mark};
@@ -196,7 +196,7 @@ impl Accounts {
         let active = active.or(default_roles.as_deref()).unwrap_or(&granted.roles);
         let held = active.iter().copied().filter(|role| granted.roles.contains(role));
         let roles = self.with_inherited(held.chain([PUBLIC])).into_iter().collect();
-        Some(Caller { id: user, name: name.name.clone(), roles, is_anonymous: false })
+        Some(Caller { id: user, name: name.name.clone(), roles, ..Caller::NOBODY })
     }
 
     /// Returns the caller as of this state: without roles that its user no longer has. Returns
@@ -204,7 +204,7 @@ impl Accounts {
     /// host itself stays as it is.
     pub fn current(&self, caller: &Caller) -> Option<Caller> {
         let roles = self.held_roles(caller)?.into_owned();
-        Some(Caller { name: caller.name.clone(), roles, ..*caller })
+        Some(Caller { name: caller.name.clone(), roles, claims: caller.claims.clone(), ..*caller })
     }
 
     /// Returns the roles of the [`current`](Self::current) caller. Allocates memory only if they

@@ -40,6 +40,8 @@ pub struct Plan {
     pub warnings: Vec<String>,
     /// The receivers that the version names, and the active version of its module does not.
     pub new_receivers: Vec<String>,
+    /// The same for the claims of tokens, which then enter the log.
+    pub new_claims: Vec<String>,
 }
 
 impl MachineView {
@@ -72,6 +74,8 @@ impl MachineView {
         let previous_api = previous.and_then(|previous| previous.api.as_deref());
         let [known, needed] = [previous_api, target.api.as_deref()]
             .map(|api| api.map(Api::receivers).unwrap_or_default());
+        let mut new_claims = target.api.as_ref().map(|api| api.claims.clone()).unwrap_or_default();
+        new_claims.retain(|name| previous_api.is_none_or(|api| !api.claims.contains(name)));
         Ok(Plan {
             from: active.map(|active| active.module.description().clone()),
             schema: registry.schemas.get(name).copied(),
@@ -85,6 +89,7 @@ impl MachineView {
             unreadable_on_rollback: back.summary(Weight::Unreadable),
             warnings: warnings(previous_api, target.api.as_deref()),
             new_receivers: needed.difference(&known).copied().map(str::to_owned).collect(),
+            new_claims,
             breaks,
             token,
             refusal,

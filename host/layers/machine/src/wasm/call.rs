@@ -187,7 +187,7 @@ pub(super) struct Call {
     pub memory: MemoryLimit,
     /// The name and version of the module, for the local log.
     pub module: Arc<str>,
-    /// The interface of the module. Only replicated calls have it.
+    /// The interface of the module, if it has one.
     pub api: Option<Arc<Api>>,
     /// A buffer for the key of a read, so that reads allocate nothing.
     pub scratch: Vec<u8>,

@@ -7,6 +7,7 @@
 //! an error that [`CallError`](super::call_error::CallError) can tell from a fault.
 
 pub(super) mod accounts;
+pub(super) mod claims;
 pub(super) mod cleanup;
 pub(super) mod clock;
 pub(super) mod folders;

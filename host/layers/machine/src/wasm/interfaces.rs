@@ -141,6 +141,12 @@ const INTERFACES: &[Interface] = &[
         functions: &["send"],
         link: Some(imports::outbox::link),
     },
+    Interface {
+        name: "quorate:claims/claims@0.7.0",
+        level: Level::TENTH,
+        functions: &["get"],
+        link: Some(imports::claims::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

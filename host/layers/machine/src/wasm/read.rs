@@ -248,6 +248,7 @@ impl Module {
                 let memory_bytes = READ_MEMORY_BYTES_MAX;
                 let limits = Limits { memory_bytes, ..self.description().limits };
                 let mut call = Call::new(Arc::clone(&self.name), prefix, &limits, false);
+                call.api = self.api().cloned();
                 call.recorder = recorder;
                 call.memory.meter = compiled.limiter.meter();
                 call.begin(mode, Overlay::new(view), context);

@@ -8,6 +8,7 @@ mod groups;
 mod purpose;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -16,7 +17,7 @@ use serde_json::Value;
 
 use super::keys;
 use super::settings::Settings;
-use crate::types::{ExternalUser, Integration, format_time};
+use crate::types::{CallerClaims, ExternalUser, Integration, format_time};
 
 /// Maximum length of a provider's token, in bytes.
 pub const JWT_BYTES_MAX: usize = 64 << 10;
@@ -126,7 +127,21 @@ impl<'a> Jwt<'a> {
         let subject = self.claims["sub"].as_str().filter(|subject| !subject.is_empty());
         let subject = subject.unwrap_or(principal).to_owned();
         let until_us = expires_us.min(now_us.saturating_add(settings.session_us()));
-        Ok((ExternalUser { integration: id, subject, name, groups }, until_us))
+        let claims = self.claims_for_modules();
+        Ok((ExternalUser { integration: id, subject, name, groups, claims }, until_us))
+    }
+
+    /// Returns the claims as texts. It leaves out those that say no, because a module could take
+    /// any text for a yes.
+    fn claims_for_modules(&self) -> CallerClaims {
+        let all = self.claims.as_object().into_iter().flatten();
+        let texts = all.filter_map(|(name, value)| match value {
+            Value::Null | Value::Bool(false) => None,
+            _ if name.ends_with("_verified") && !is_true(value) => None,
+            Value::String(text) => Some((name.clone(), text.clone())),
+            other => Some((name.clone(), other.to_string())),
+        });
+        CallerClaims::OfToken(Arc::new(texts.collect()))
     }
 
     /// Returns the oldest integration for the token's issuer and audience.
@@ -206,7 +221,7 @@ impl<'a> Jwt<'a> {
             _ => return Ok(name),
         };
         match marks.iter().map(|mark| &self.claims[*mark]).find(|mark| !mark.is_null()) {
-            Some(mark) if mark == true || mark == "true" => Ok(name),
+            Some(mark) if is_true(mark) => Ok(name),
             Some(_) => Err(format!("the provider has not verified the user's {field}")),
             None if settings.is_on("quorate.assume_verified") => Ok(name),
             None => Err(format!(
@@ -223,6 +238,11 @@ impl<'a> Jwt<'a> {
             false => &self.claims[field],
         }
     }
+}
+
+/// Returns whether a flag is set. Some providers write their flags as strings.
+fn is_true(flag: &Value) -> bool {
+    flag == true || flag == "true"
 }
 
 /// Returns the texts in a claim that is one text or a list.

@@ -29,6 +29,32 @@ async fn a_token_gives_the_roles_of_its_groups_to_a_user_without_an_account() {
     assert_eq!(site.provider.fetches.load(Relaxed), 1);
 }
 
+/// Services store these ids, so the number must never change.
+#[tokio::test]
+async fn the_id_of_a_user_follows_from_its_subject_and_not_from_its_name() {
+    let site = Site::start(&[("principal_field", "nickname")]).await;
+    for nickname in ["ada", "root"] {
+        let login = site.log_in(json!({ "sub": "customer-1", "nickname": nickname })).await;
+        assert_eq!(login.unwrap().caller.id, 8_292_635_989_180_341_991);
+    }
+}
+
+#[tokio::test]
+async fn claims_are_texts_and_those_that_say_no_are_missing() {
+    let site = Site::start(&[]).await;
+    for (name, value, expected) in [
+        ("email", json!("a@b"), Some("a@b")),
+        ("teams", json!([1, "a"]), Some(r#"[1,"a"]"#)),
+        ("is_staff", json!(false), None),
+        ("email_verified", json!(true), Some("true")),
+        ("email_verified", json!("true"), Some("true")),
+        ("email_verified", json!("False"), None),
+    ] {
+        let login = site.log_in(json!({ name: value })).await.unwrap();
+        assert_eq!(login.caller.claims.get(name), expected, "{name}");
+    }
+}
+
 #[tokio::test]
 async fn each_refusal_says_why() {
     let site = Site::start(&[]).await;

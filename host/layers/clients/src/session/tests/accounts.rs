@@ -6,7 +6,7 @@ use super::super::fake::login;
 use super::*;
 use crate::access::Login;
 use crate::state_machine::{Accounts, DB_ADMIN, USER_ADMIN};
-use crate::types::{AccountName, ExternalUser, Integration, Token, Verifier};
+use crate::types::{AccountName, CallerClaims, ExternalUser, Integration, Token, Verifier};
 
 const JACK: u64 = 100;
 
@@ -256,7 +256,7 @@ async fn the_session_of_an_external_user_follows_its_groups_and_ends_with_its_in
         Arc::new(accounts.with_group(101, "team", roles))
     };
     let (subject, name, groups) = ("root".into(), "company:root".into(), vec!["team".into()]);
-    let user = ExternalUser { integration: 100, subject, name, groups };
+    let user = ExternalUser { integration: 100, subject, name, groups, claims: CallerClaims::None };
     let (fake, _, mut session) = jack(&[]);
     *fake.accounts.lock() = with(&[]);
     session.admit(Login {

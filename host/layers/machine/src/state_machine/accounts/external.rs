@@ -1,6 +1,6 @@
 //! Security integrations, external groups, and the callers for their users.
 //!
-//! An external user has no row. Its caller contains, among the numbers of its roles, those of its
+//! An external user has no account. Its caller contains, among the numbers of its roles, those of its
 //! integration and of its groups. So `apply` notices a `REVOKE` from a group and a dropped
 //! integration as it does for a local user, and never sees a token.
 //!
@@ -113,7 +113,8 @@ impl Accounts {
         let mut roles = self.with_inherited(held.chain([PUBLIC]));
         roles.extend(groups.iter().map(|(id, _)| *id).chain([user.integration]));
         let (name, roles) = (user.name.clone(), roles.into_iter().collect());
-        Some(Caller { id: number(user), name, roles, is_anonymous: false })
+        let claims = user.claims.clone();
+        Some(Caller { id: number(user), name, roles, is_anonymous: false, claims })
     }
 
     /// Returns the numbers of the roles that were granted to the caller's user or to its groups,
@@ -171,7 +172,8 @@ impl Accounts {
     }
 }
 
-pub(super) fn is_external(caller: &Caller) -> bool {
+/// Returns whether a caller is a user of an identity provider.
+pub fn is_external(caller: &Caller) -> bool {
     EXTERNAL_USERS.contains(&caller.id)
 }
 

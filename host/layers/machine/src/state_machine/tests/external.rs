@@ -4,8 +4,8 @@ use super::cluster::*;
 use super::support::*;
 use crate::state_machine::{Accounts, DB_ADMIN, PUBLIC, USER_ADMIN};
 use crate::types::{
-    AccountCommand, Caller, ExternalCommand, ExternalUser, HostCommand, Level, Levels, NodeId,
-    Outcome, Properties, PublicKey, Published,
+    AccountCommand, Caller, CallerClaims, ExternalCommand, ExternalUser, HostCommand, Level,
+    Levels, NodeId, Outcome, Properties, PublicKey, Published,
 };
 
 const NAME: &str = "company";
@@ -47,7 +47,8 @@ impl Cluster {
         let accounts = self.accounts();
         let (integration, _) = accounts.find_integration(NAME).unwrap();
         let (subject, name) = ("root".to_owned(), format!("{NAME}:root"));
-        let user = ExternalUser { integration, subject, name, groups: vec!["team".to_owned()] };
+        let (groups, claims) = (vec!["team".to_owned()], CallerClaims::None);
+        let user = ExternalUser { integration, subject, name, groups, claims };
         accounts.external_caller(&user, None).unwrap()
     }
 }
@@ -164,7 +165,8 @@ fn caller_in(cluster: &Cluster, integration: &str, group: &str) -> Caller {
     let accounts = cluster.accounts();
     let (integration, _) = accounts.find_integration(integration).unwrap();
     let (subject, name, groups) = ("ada".to_owned(), "ada".to_owned(), vec![group.to_owned()]);
-    accounts.external_caller(&ExternalUser { integration, subject, name, groups }, None).unwrap()
+    let user = ExternalUser { integration, subject, name, groups, claims: CallerClaims::None };
+    accounts.external_caller(&user, None).unwrap()
 }
 
 fn counts(cluster: &Cluster, integration: &str, group: &str) -> bool {

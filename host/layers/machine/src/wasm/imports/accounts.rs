@@ -71,6 +71,6 @@ fn inactive_roles(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Vec<String>,)> {
     Ok((roles,))
 }
 
-fn text(cx: &Cx<'_>, text: &WasmStr) -> Datum {
+pub(super) fn text(cx: &Cx<'_>, text: &WasmStr) -> Datum {
     text.to_str(cx).map_or(Datum::Absent, |text| Datum::bytes(text.as_bytes()))
 }
