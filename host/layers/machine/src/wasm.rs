@@ -63,6 +63,7 @@ mod round;
 mod structure;
 mod tracer;
 mod traps;
+mod user_directory;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -103,6 +104,7 @@ pub use read::{Page, ReadCall};
 pub use round::{Asked, Given, ReadAs};
 pub use structure::imports_rules;
 pub use tracer::{Data, Datum, SHOWN_BYTES_MAX, TracedCall, TracedImport, Tracer};
+pub(crate) use user_directory::UserDirectory;
 
 use crate::types::{Level, Levels, ModuleDigest};
 

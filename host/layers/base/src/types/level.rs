@@ -128,6 +128,8 @@ pub enum Feature {
     JobsWaitAfterLeap,
     /// A command that finds its entry full is left for a later one, and its rows have a limit.
     BoundedEntries,
+    /// A service knows the names of the external users for whom it has stored something.
+    UserDirectories,
     /// Requests of modules to other services, their hold after a restore, and webhooks.
     Outboxes,
     /// Jobs that follow each other in an entry share an instance, and none overtakes another.
@@ -168,6 +170,7 @@ impl Feature {
             | Self::StrictPasswords
             | Self::GroupsOfProviders
             | Self::NarrowPrivileges
+            | Self::UserDirectories
             | Self::KeyHorizons
             | Self::Outboxes
             | Self::BoundedEntries

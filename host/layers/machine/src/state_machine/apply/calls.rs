@@ -2,12 +2,18 @@
 //!
 //! The log and the dry run of a new version both use this file, so that they cannot differ.
 
+use std::sync::Arc;
+
 use quorate_wire::{Failure, errors};
 
+use crate::state_machine::accounts::is_external;
+use crate::state_machine::keys;
 use crate::types::{
-    Action, BatchResults, BatchedCall, CallBatch, Feature, Level, Outcome, Rejection,
+    Action, BatchResults, BatchedCall, CallBatch, Caller, Feature, Level, Outcome, Rejection,
 };
-use crate::wasm::{Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_MAX};
+use crate::wasm::{
+    Effects, EntryContext, EntryRun, Fault, Overlay, REPLY_BYTES_MAX, UserDirectory,
+};
 
 /// The size of the results from which on the further calls of a batch do not run, in bytes. The
 /// state keeps the results as one reply. This limit changes outcomes, so it belongs to level 9.
@@ -83,7 +89,7 @@ impl CallRunner<'_> {
         }
         let fuel_before = self.run.fuel_left();
         let is_short = fuel_before < self.run.call_fuel(payload.len());
-        let (outcome, effects) = self.run.apply(self.overlay, context, payload)?;
+        let (outcome, effects) = self.apply(context, payload)?;
         let fuel = fuel_before - self.run.fuel_left();
         (self.note_call)(self.run, payload, fuel);
 
@@ -95,6 +101,41 @@ impl CallRunner<'_> {
             return Ok((entry_is_full(), effects));
         }
         Ok((outcome, effects))
+    }
+
+    /// Runs the module's code. An external caller enters the directory of a service first, so that
+    /// the call can look it up. It stays there only if the call stores a row or a job.
+    fn apply(
+        &mut self,
+        context: EntryContext,
+        payload: &[u8],
+    ) -> Result<(Outcome, Effects), Fault> {
+        let Some(directory) = self.directory_for(&context.caller) else {
+            return self.run.apply(self.overlay, context, payload);
+        };
+
+        // A fault leaves these savepoints open, but it also drops the whole overlay.
+        self.overlay.savepoint();
+        directory.record(self.overlay, context.caller.id, &context.caller.name)?;
+        self.overlay.savepoint();
+        let (outcome, effects) = self.run.apply(self.overlay, context, payload)?;
+        let has_stored = !self.overlay.top().is_empty() || !effects.jobs.is_empty();
+        self.overlay.commit();
+        if has_stored {
+            self.overlay.commit();
+        } else {
+            self.overlay.rollback();
+        }
+        Ok((outcome, effects))
+    }
+
+    /// Returns the directory that keeps the name of a caller, if there is one.
+    fn directory_for(&self, caller: &Caller) -> Option<UserDirectory> {
+        if !is_external(caller) || !self.level.has(Feature::UserDirectories) {
+            return None;
+        }
+        let module = self.run.module();
+        UserDirectory::of(module.api().map(Arc::as_ref), keys::space(&module.description().name))
     }
 
     /// Runs the calls of a batch in order. Returns the effects of those whose writes stay.

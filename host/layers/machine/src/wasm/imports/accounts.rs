@@ -3,8 +3,14 @@
 use wasmtime::component::{LinkerInstance, WasmStr};
 
 use super::{Cx, asked, charge, given};
+use crate::types::AccountName;
 use crate::wasm::call::Call;
+use crate::wasm::call_error::ImportError;
 use crate::wasm::tracer::Datum;
+use crate::wasm::user_directory::UserDirectory;
+
+/// The host in the account name of each external user.
+const EXTERNAL_HOST: &str = "%";
 
 pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("find-user", find_user)?;
@@ -19,7 +25,15 @@ fn find_user(mut cx: Cx<'_>, (name, host): (WasmStr, WasmStr)) -> wasmtime::Resu
     cx.data().may_read_accounts()?;
     let (user, bytes) = {
         let (name, host) = (name.to_str(&cx)?, host.to_str(&cx)?);
-        (cx.data().context.accounts.find_user(&name, &host), name.len() + host.len())
+        let Call { api, prefix, space, context, .. } = cx.data();
+        let mut user = context.accounts.find_user(&name, &host);
+        if user.is_none()
+            && host == EXTERNAL_HOST
+            && let Some(directory) = UserDirectory::of(api.as_deref(), prefix.clone())
+        {
+            user = directory.find(space, &name).map_err(ImportError::from)?;
+        }
+        (user, name.len() + host.len())
     };
     charge(&mut cx, |price| price.call + price.seek, bytes)?;
     given(&cx, || vec![("user", user.map_or(Datum::Absent, Datum::Number))]);
@@ -41,7 +55,14 @@ fn find_role(mut cx: Cx<'_>, (name,): (WasmStr,)) -> wasmtime::Result<(Option<u6
 fn name_of(mut cx: Cx<'_>, (id,): (u64,)) -> wasmtime::Result<(Option<String>,)> {
     asked(&cx, "name-of", |_| vec![("id", Datum::Number(id))]);
     cx.data().may_read_accounts()?;
-    let name = cx.data().context.accounts.name_of(id);
+    let Call { api, prefix, space, context, .. } = cx.data();
+    let mut name = context.accounts.name_of(id);
+    if name.is_none()
+        && let Some(directory) = UserDirectory::of(api.as_deref(), prefix.clone())
+    {
+        let external = directory.name_of(space, id).map_err(ImportError::from)?;
+        name = external.map(|name| AccountName { name, host: EXTERNAL_HOST.into() }.to_string());
+    }
     charge(&mut cx, |price| price.call + price.seek, name.as_ref().map_or(0, String::len))?;
     given(&cx, || vec![("name", Datum::optional(name.as_deref().map(str::as_bytes)))]);
     Ok((name,))
