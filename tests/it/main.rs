@@ -36,6 +36,7 @@ mod copies;
 mod costs;
 mod counters;
 mod crashes;
+mod customers;
 mod daemon;
 mod damage;
 mod deploy_guide;
