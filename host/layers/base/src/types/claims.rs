@@ -51,9 +51,9 @@ impl CallerClaims {
         let bytes: usize = named.iter().map(|(name, value)| name.len() + value.len()).sum();
         if bytes > COMMAND_CLAIMS_BYTES_MAX {
             let message = format!(
-                "the claims that the service reads have {bytes} bytes in this token, and a command \
-                 can have {COMMAND_CLAIMS_BYTES_MAX}; shorten '{largest}' at the identity provider, \
-                 and log in again"
+                "the claims that the service reads have {bytes} bytes in this token, and a \
+                 command can have {COMMAND_CLAIMS_BYTES_MAX}; shorten '{largest}' at the identity \
+                 provider, and log in again"
             );
             return Err(Failure::of(errors::TOO_LARGE, message));
         }

@@ -1,7 +1,7 @@
 //! Security integrations, external groups, and the callers for their users.
 //!
-//! An external user has no account. Its caller contains, among the numbers of its roles, those of its
-//! integration and of its groups. So `apply` notices a `REVOKE` from a group and a dropped
+//! An external user has no account. Its caller contains, among the numbers of its roles, those of
+//! its integration and of its groups. So `apply` notices a `REVOKE` from a group and a dropped
 //! integration as it does for a local user, and never sees a token.
 //!
 //! A group is mapped for one integration, and counts for all integrations with the same provider.
