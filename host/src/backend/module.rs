@@ -10,6 +10,7 @@ mod defaults;
 mod documents;
 mod failures;
 mod finality;
+mod imports;
 mod keys;
 mod own_routes;
 mod plan;

@@ -44,7 +44,7 @@ pub use account::{
 };
 pub use address::{Address, AddressError};
 pub use backoff::Backoff;
-pub use call_batch::{BatchCommand, BatchResults, BatchedCall, CallBatch};
+pub use call_batch::{BatchCommand, BatchResults, BatchedCall, CallBatch, ImportStep};
 pub use caller::Caller;
 pub use cancel::Cancel;
 pub use command::{Action, Command, HostCommand, ModuleManifest};

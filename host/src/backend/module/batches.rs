@@ -17,6 +17,7 @@ use super::Services;
 use super::application::index_is_missing;
 use super::decide::Evaluated;
 use super::failures::{aborted, rejected, with_limits};
+use super::imports::{ImportBody, progress_reply};
 use super::keys::EXPIRED_STATUS;
 use super::resolve::{RequestKind, ResolvedRequest};
 use crate::session::{
@@ -26,6 +27,7 @@ use crate::state_machine::MachineView;
 use crate::types::{
     BatchResults, BatchedCall, CallBatch, ENTRY_BYTES_MAX, Feature, Outcome, Rejection,
 };
+use crate::wasm::Evaluation;
 
 /// Maximum number of characters of an unknown name in an error.
 const NAME_CHARACTERS_MAX: usize = 100;
@@ -38,6 +40,7 @@ struct BatchBody<'a> {
     atomic: bool,
     #[serde(borrow, deserialize_with = "limited_calls")]
     calls: Vec<CallBody<'a>>,
+    import: Option<ImportBody>,
 }
 
 /// Reads a list of calls, and keeps only the first one too many. A body of many short calls would
@@ -143,6 +146,14 @@ impl Services {
         let body = parse(batch.json().unwrap_or_default())?;
 
         let mut whole = Evaluated::of_no_calls(resolved.clone());
+        let import = body.import.map(|import| import.step(&body.calls[0].call)).transpose()?;
+        if let Some(step) = &import
+            && let Some(reply) = progress_reply(&context.caller, resolved, step)?
+        {
+            whole.result = Ok(Evaluation::Reply(reply));
+            return Ok(whole);
+        }
+
         let (mut calls, mut bytes) = (Vec::with_capacity(body.calls.len()), 0);
         for CallBody { call, arguments } in body.calls {
             let arguments = Bytes::copy_from_slice(arguments.map_or("", RawValue::get).as_bytes());
@@ -169,7 +180,8 @@ impl Services {
             consume_budget().await;
         }
 
-        Ok(whole.with_batch(CallBatch { is_atomic: body.atomic, calls }))
+        let is_atomic = body.atomic || import.is_some();
+        Ok(whole.with_batch(CallBatch { is_atomic, calls, import }))
     }
 
     /// Replaces the packed results in the reply to a batch by their JSON.

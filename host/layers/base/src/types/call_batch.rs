@@ -1,10 +1,13 @@
-//! Many calls of a service in one command of the log. All of this belongs to level 9.
+//! Many calls of a service in one command of the log. Batches belong to level 9.
 //!
 //! A client pays once for the request, the request id and the idempotency key. The module gets each
 //! call as a command of its own, so it needs no code for batches.
 
 use bytes::Bytes;
-use quorate_wire::{Body, BodyPart, Codec, Failure, HttpAnswer, Reply, codec};
+use quorate_wire::{
+    Body, BodyPart, Codec, DecodeError, Failure, HttpAnswer, Reader, Reply, Writer, codec,
+};
+use sha2::{Digest, Sha256};
 
 use super::idempotency::IdempotencyKey;
 use super::ids::ModuleDigest;
@@ -29,8 +32,52 @@ pub struct CallBatch {
     pub is_atomic: bool,
     /// One for each call of the request, including the refused ones.
     pub calls: Vec<BatchedCall>,
+    /// The import whose next rows the calls are. Such a batch is atomic, and belongs to level 10.
+    pub import: Option<ImportStep>,
 }
-codec!(struct CallBatch { is_atomic, calls });
+
+/// The first byte of a batch with an import. Level 9 has only `is_atomic` in its place.
+const WITH_IMPORT: u8 = 2;
+
+impl Codec for CallBatch {
+    fn encode(&self, out: &mut Writer) {
+        match &self.import {
+            Some(step) => (WITH_IMPORT, step.clone()).encode(out),
+            None => out.byte(self.is_atomic.into()),
+        }
+        self.calls.encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let (is_atomic, import) = match input.byte()? {
+            0 => (false, None),
+            1 => (true, None),
+            WITH_IMPORT => (true, Some(ImportStep::decode(input)?)),
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        Ok(Self { is_atomic, calls: Codec::decode(input)?, import })
+    }
+}
+
+/// The place of a batch in an import. The batch runs only if the import stands at `before`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImportStep {
+    /// The keys under which the state keeps the progress. The first one that has a row counts.
+    pub keys: ([u8; 32], [u8; 32]),
+    /// The client's digest of the rows before the batch. It has only zeros at the start.
+    pub before: [u8; 32],
+    /// The same, with the rows of the batch.
+    pub after: [u8; 32],
+}
+codec!(struct ImportStep { keys, before, after });
+
+impl ImportStep {
+    /// Returns the key for a name that a client has given an import. It covers the command, so only
+    /// a user who may run that command can move its imports.
+    pub fn key_of(command: &str, name: &str) -> [u8; 32] {
+        Sha256::digest((command.to_owned(), name.to_owned()).pack()).into()
+    }
+}
 
 /// One call of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -105,7 +152,8 @@ mod tests {
             floor: Some(8),
             order: None,
         });
-        let (digest, batch) = (ModuleDigest([7; 32]), CallBatch { is_atomic: true, calls });
+        let (digest, batch) =
+            (ModuleDigest([7; 32]), CallBatch { is_atomic: true, calls, import: None });
         let action = Action::Batch(BatchCommand { key, digest, batch });
         let calls = b"\x01\x02\x00\x01p\x01\x07\x01s\x01m";
         let bytes = [&b"\x05\x01\x01k"[..], &[5; 32], &[1, 8], &[7; 32], calls].concat();
@@ -118,5 +166,17 @@ mod tests {
         let undone = BatchResults::Undone { position: 3, outcome: outcome.clone() };
         assert_eq!(undone.pack(), [&[1, 3][..], &outcome.pack()].concat());
         assert_eq!(BatchResults::of_outcome(&undone.to_outcome()), Some(undone));
+    }
+
+    #[test]
+    fn the_bytes_of_a_batch_of_an_import_are_fixed() {
+        let step = ImportStep { keys: ([1; 32], [2; 32]), before: [3; 32], after: [4; 32] };
+        let batch = CallBatch { is_atomic: true, calls: Vec::new(), import: Some(step) };
+        let bytes = [&[2][..], &[1; 32], &[2; 32], &[3; 32], &[4; 32], &[0]].concat();
+        assert_eq!(batch.pack(), bytes);
+        assert_eq!(CallBatch::unpack(&bytes), Ok(batch));
+
+        let texts = Sha256::digest(b"\x03add\x01n");
+        assert_eq!(ImportStep::key_of("add", "n"), <[u8; 32]>::from(texts));
     }
 }

@@ -153,7 +153,7 @@ mod tests {
         assert_eq!(Action::Keyed(command.clone()).pack(), bytes);
         assert_eq!(Action::unpack(&bytes), Ok(Action::Keyed(command)));
 
-        let batch = CallBatch { is_atomic: true, calls: Vec::new() };
+        let batch = CallBatch { is_atomic: true, calls: Vec::new(), import: None };
         let action = Action::Batch(BatchCommand { key: Some(key), digest, batch });
         assert_eq!(Action::unpack(&action.pack()), Ok(action));
     }

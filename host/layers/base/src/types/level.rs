@@ -130,6 +130,8 @@ pub enum Feature {
     BoundedEntries,
     /// Requests of modules to other services, their hold after a restore, and webhooks.
     Outboxes,
+    /// The state keeps the progress of imports.
+    Imports,
     /// Jobs that follow each other in an entry share an instance, and none overtakes another.
     JobSeries,
     /// One command replaces a frontend that has lost its log.
@@ -171,6 +173,7 @@ impl Feature {
             | Self::KeyHorizons
             | Self::Outboxes
             | Self::BoundedEntries
+            | Self::Imports
             | Self::JobSeries
             | Self::Replacements
             | Self::VersionConflicts

@@ -18,6 +18,7 @@ mod entry;
 mod explain;
 mod frontends;
 mod host;
+mod imports;
 mod indexes;
 mod jobs;
 mod join_token;

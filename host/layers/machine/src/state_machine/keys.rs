@@ -66,6 +66,8 @@
 //! | `0f length name 01 user:8 lsn:8 index:4`| that key, among those of its user by age       |
 //! | `0f length name 02 lsn:8 index:4`       | that key, among those of all users by age      |
 //! | `0f length name 03 user:8`              | the bytes of a user's keys and answers         |
+//! | `0f length name 20 key:32`              | the progress of an import                      |
+//! | `0f length name 21 user:8`              | the number of such rows that a user has made   |
 //! | `10 length name key…`                   | a key in a module's store                      |
 //!
 //! A store belongs to the *name* of a module: all versions of the module share it, and no other

@@ -269,9 +269,7 @@ impl Run<'_> {
             | Action::Keyed(KeyedCommand { digest, payload, .. }) => {
                 self.module(context, *digest, (payload, None), guest)?
             }
-            Action::Batch(BatchCommand { digest, batch, .. }) => {
-                self.module(context, *digest, (&batch.pack(), Some(batch)), guest)?
-            }
+            Action::Batch(command) => self.batch_of_calls(context, command, guest)?,
         };
         if let Some(context) = followed {
             self.follow_command(leader, &context)?;

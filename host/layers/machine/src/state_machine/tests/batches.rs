@@ -6,8 +6,8 @@ use super::beside::{both, first_b};
 use super::cluster::*;
 use super::support::*;
 use crate::types::{
-    Action, BatchCommand, BatchResults, BatchedCall, CallBatch, HostCommand, IdempotencyKey, Level,
-    Outcome, Rejection,
+    Action, BatchCommand, BatchResults, BatchedCall, CallBatch, HostCommand, IdempotencyKey,
+    ImportStep, Level, Outcome, Rejection,
 };
 
 /// Returns a cluster at level 9, with the module `b` beside the default one.
@@ -20,7 +20,7 @@ fn cluster() -> Cluster {
 
 fn batch(is_atomic: bool, payloads: &[&str]) -> BatchCommand {
     let call = |payload: &&str| BatchedCall::Command((*payload).to_owned().into());
-    let batch = CallBatch { is_atomic, calls: payloads.iter().map(call).collect() };
+    let batch = CallBatch { is_atomic, calls: payloads.iter().map(call).collect(), import: None };
     BatchCommand { key: None, digest: first_b().digest(), batch }
 }
 
@@ -135,4 +135,39 @@ fn a_key_is_used_up_unless_a_trap_has_undone_its_batch() {
     assert!(is_repeated("applied", &["pa1"]));
     assert!(is_repeated("refused", &["pa1", "f"]));
     assert!(!is_repeated("trapped", &["pa1", "t"]));
+}
+
+#[test]
+fn an_import_moves_with_its_batch_and_refuses_a_batch_for_another_place() {
+    let mut cluster = cluster();
+    let raise = HostCommand::ChangeEpoch { from: Level::NINTH, to: Level::TENTH };
+    assert_eq!(affected(&cluster.host(raise)), 1);
+    let step = |[first, second]: [u8; 2], before: u8, after: u8| ImportStep {
+        keys: ([first; 32], [second; 32]),
+        before: [before; 32],
+        after: [after; 32],
+    };
+    let importing = |step, payloads: &[&str]| {
+        let mut command = batch(true, payloads);
+        command.batch.import = Some(step);
+        Action::Batch(command)
+    };
+
+    let ended = run(
+        &mut cluster,
+        [
+            importing(step([1, 2], 0, 7), &["pa1", "pb1"]),
+            importing(step([1, 3], 0, 7), &["pa2"]),
+            importing(step([4, 2], 0, 7), &["pa3"]),
+            importing(step([1, 2], 7, 8), &["pc1", "f"]),
+            importing(step([1, 3], 7, 9), &["pc2"]),
+        ],
+    );
+    assert!(is(errors::BUSY, &ended[1]) && is(errors::BUSY, &ended[2]), "{ended:?}");
+    let values = ["a", "b", "c"].map(|key| cluster.value_of_b(key));
+    assert_eq!(values, [Some("1".into()), Some("1".into()), Some("2".into())]);
+
+    let view = cluster.node.machine.view();
+    let progress = view.import_progress("b", &step([1, 2], 0, 0)).unwrap();
+    assert_eq!((progress.rows, progress.digest), (3, [9; 32]));
 }

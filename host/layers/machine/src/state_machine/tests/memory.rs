@@ -80,7 +80,7 @@ fn the_payloads_of_jobs_fill_an_entry_too() {
 fn a_batch_begins_only_if_its_entry_has_the_fuel_for_all_its_calls() {
     let mut cluster = cluster_at(Level::TENTH);
     let calls = vec![BatchedCall::Command("l".into()); 10];
-    let batch = CallBatch { is_atomic: false, calls };
+    let batch = CallBatch { is_atomic: false, calls, import: None };
     let costly = Action::Batch(BatchCommand { key: None, digest: first_b().digest(), batch });
     let mut commands = commands_of(&mut cluster, vec![costly; 10]);
     commands.push(cluster.client.command(module(&first_b(), "pa1")));

@@ -76,6 +76,12 @@ impl Shadow {
             let (payload, batch) = match &command.action {
                 action if action.module().is_some_and(|it| Some(it) != self.replaced) => continue,
                 Action::Keyed(_) | Action::Batch(_) if was_turned_away(active) => continue,
+                // Only the host refuses a whole batch, and the replay keeps no progress of imports.
+                Action::Batch(command)
+                    if command.batch.import.is_some() && matches!(active, Outcome::Refused(_)) =>
+                {
+                    continue;
+                }
                 Action::Module { payload, .. } | Action::Keyed(KeyedCommand { payload, .. }) => {
                     (payload.clone(), None)
                 }
