@@ -85,6 +85,7 @@ mod logs;
 mod make;
 mod membership;
 mod module_guide;
+mod module_import;
 mod module_loop;
 mod module_new;
 mod observers;

@@ -3,6 +3,7 @@
 A new row is a call of `query` or `select`, or a function with `@feature`.
 """
 
+import csv
 import random
 import statistics
 import time
@@ -25,6 +26,7 @@ SHIPPED = ("TypeScript", "Python")
 CALLERS = (*SHIPPED, "HTTP", "gRPC", "MySQL", "CLI")
 SELECTORS = ("Python", "gRPC", "MySQL", "CLI")
 IN_FLIGHT = 256
+IMPORTED_ROWS_MAX = 100_000
 JOBS_MAX = 10_000
 RANGES_MAX = 20_000
 QUERIES_PER_STREAM = 256
@@ -231,6 +233,25 @@ def _(bench: Bench, via: str) -> Times:
 def _(bench: Bench, via: str) -> Times:
     ours = many_writes(bench, bench.client(via), "batch", 100)
     return ours, many_writes(bench, bench.postgres.client, "batch", 100)
+
+
+@feature(f"module import: each of up to {IMPORTED_ROWS_MAX:,} rows", "CLI", peer="batches by hand")
+def _(bench: Bench, _: str) -> Times:
+    client, count = bench.client("HTTP"), min(bench.rows, IMPORTED_ROWS_MAX)
+    notes = bench.notes(count)
+    file = bench.cluster.folder / f"notes-{notes[0]['id']}.csv"
+    with file.open("w", newline="") as out:
+        writer = csv.DictWriter(out, ["id", "note"])
+        writer.writeheader()
+        writer.writerows(notes)
+    ours = seconds_of(bench.cluster.command, "module", "import", "width", "put", file)
+    checked(client.time("call", "note", {"id": notes[-1]["id"]}), notes[-1]["note"])
+
+    def by_hand(notes: list[Arguments]) -> float:
+        return checked(client.time("batch", "put", notes), [one["id"] for one in notes])
+
+    peers = sum(by_hand(bench.notes(len(step))) for step in steps(count))
+    return ours / count, peers / count
 
 
 def flood_with_jobs(client: Client, count: int) -> float:

@@ -7,6 +7,7 @@ pub mod check;
 mod client;
 mod compiling;
 mod dev;
+mod import;
 mod inspect;
 mod logs;
 pub mod migration;
@@ -60,6 +61,8 @@ enum Verb {
     UpdateSdk(update_sdk::Arguments),
     /// Write the types of a service for its clients in TypeScript or Python
     Client(client::Arguments),
+    /// Call a command of a service once for each row of a CSV or JSON Lines file
+    Import(import::Arguments),
     /// Convert a core WebAssembly module into a component
     Pack(pack::Arguments),
     /// Describe a component file and check it, without a cluster
@@ -120,6 +123,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         Verb::Logs(arguments) => return logs::run(endpoints, arguments).await,
         Verb::UpdateSdk(arguments) => return update_sdk::run(arguments),
         Verb::Client(arguments) => return client::run(endpoints, arguments).await,
+        Verb::Import(arguments) => return import::run(endpoints, arguments).await,
         Verb::Pack(arguments) => return pack::run(arguments),
         Verb::Inspect(arguments) => return inspect::run(arguments),
         Verb::Install { file, signature } => {

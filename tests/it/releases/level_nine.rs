@@ -78,6 +78,21 @@ fn doctor_names_the_users_who_lack_the_grant_for_the_tables_of_a_guarded_service
     assert_eq!(named, [true, false, false], "{examined}");
 }
 
+#[test]
+fn an_import_is_refused_before_the_level_rises() {
+    let (mut release, dir) = (Release::with_archive(&FIRST, "0.6.0/data.tar.xz"), crate::folder());
+    release.frontend.start_and_wait();
+    let file = dir.path().join("deposits.csv");
+    fs::write(&file, "id,cents\n7,5\n").expect("the file is written");
+
+    let refused = eventually_within(COMPILE_LIMIT, "the service answers", || {
+        let ended =
+            release.quorate(&["module", "import", "bank", "deposit", &file.to_string_lossy()]);
+        ended.err.contains("has stopped").then_some(ended)
+    });
+    refused.expect(1, &["imports need cluster version 10"]);
+}
+
 fn client(release: &Release, module: &'static str) -> Application {
     let login = format!("Bearer {}", release.login_token("root"));
     Application::new(&release.frontend, module).with("Authorization", &login)

@@ -13,11 +13,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow};
 use clap::{Args, ValueEnum};
 use quorate::wasm::{Runtime, RuntimeOptions};
+use quorate_wire::api::{Call, NamedType};
 
 use self::service::Service;
 use super::project;
 use super::template::{TYPESCRIPT_CLIENT, write};
-use crate::client::Endpoints;
+use crate::client::{Connector, Endpoints};
 use crate::{Exit, table};
 
 /// The folder of the package for TypeScript, beside the types.
@@ -51,7 +52,7 @@ enum Language {
 pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let Arguments { folder, module, language, out } = arguments;
     let service = match module {
-        Some(name) => openapi::fetch(endpoints, name).await?,
+        Some(name) => openapi::fetch(endpoints, &endpoints.connector().await?, name).await?,
         None => load(&component_of(folder).await?)?,
     };
     let (file, types) = match language {
@@ -76,6 +77,22 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
         table::print(&format!("wrote the client to {}", package.display()))?;
     }
     Ok(())
+}
+
+/// Returns a command of an active service, and the types that its arguments may name.
+pub(super) async fn command_of(
+    endpoints: &Endpoints,
+    connector: &Connector,
+    module: &str,
+    name: &str,
+) -> Result<(Call, Vec<NamedType>), Exit> {
+    let service = openapi::fetch(endpoints, connector, module).await?;
+    let Some(command) = service.commands().find(|call| call.name == name).cloned() else {
+        let names: Vec<_> = service.commands().map(|call| call.name.as_str()).collect();
+        let error = anyhow!("'{module}' has no command '{name}', but these: {}", names.join(", "));
+        return Err(Exit::usage(error));
+    };
+    Ok((command, service.types))
 }
 
 /// Returns the component file that an argument names, and builds it if that is a project.

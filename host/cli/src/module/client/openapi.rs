@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::service::Service;
 use crate::Exit;
-use crate::client::{Endpoints, port};
+use crate::client::{Connector, Endpoints, port};
 use crate::login::Access;
 use crate::module::TIMEOUT;
 
@@ -19,15 +19,18 @@ const DOCUMENT_BYTES_MAX: usize = 64 << 20;
 /// The paragraph that release 0.6.0 appends to the description of a wide integer.
 const DIGITS: &str = "Beyond 2^53, which JavaScript would round, a string has the digits.";
 
-pub(super) async fn fetch(endpoints: &Endpoints, name: &str) -> Result<Service, Exit> {
+pub(super) async fn fetch(
+    endpoints: &Endpoints,
+    connector: &Connector,
+    name: &str,
+) -> Result<Service, Exit> {
     let is_letter = |it: char| it.is_ascii_lowercase() || it.is_ascii_digit() || "-_".contains(it);
     if name.is_empty() || !name.chars().all(is_letter) {
-        let error = anyhow!("--module takes a name without a version; see `quorate module list`");
+        let error = anyhow!("name the module without a version; see `quorate module list`");
         return Err(Exit::usage(error));
     }
 
-    let connector = endpoints.connector().await?;
-    let mut client = endpoints.reach(&connector).await?;
+    let mut client = endpoints.reach(connector).await?;
     // Release 0.6.0 tells `rest_port` here only to operators, but its console tells it to anybody.
     let http_port = port(&mut client, "http_port", TIMEOUT).await?;
     let address = client.address();
