@@ -13,6 +13,7 @@
 
 mod cache;
 mod intervals;
+mod patches;
 mod readers;
 mod round;
 mod run;

@@ -12,15 +12,15 @@ use quorate_wire::{Failure, errors};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::WatchedModule;
 use super::cache::{Announcement, RunCache};
 use super::round::{PendingRun, Round};
 use super::run::{Execution, Run, RunKey};
 use super::turns::{Lane, Turn};
+use super::{WatchedModule, patches};
 use crate::backend::choice::chosen;
 use crate::backend::interrupted;
 use crate::query::Memory;
-use crate::session::{LiveQuery, LiveResults, Subscription};
+use crate::session::{Delivery, LiveQuery, LiveResults, Subscription};
 use crate::state_machine::MachineView;
 use crate::types::{Caller, EventPosition, Lsn};
 
@@ -113,6 +113,7 @@ impl Subscriber {
         caller: &Caller,
         queries: &[Arc<LiveQuery>],
         needs_newest: bool,
+        delivery: Delivery,
     ) -> Result<LiveResults, Failure> {
         let oldest =
             if needs_newest { self.module.cluster.machine().lsn() } else { Lsn(self.lsn.0 + 1) };
@@ -138,10 +139,18 @@ impl Subscriber {
         self.lsn = view.lsn();
         let runs = wanted.into_iter().filter_map(|wanted| Some((wanted.shared_key, wanted.run?)));
         let runs: Vec<_> = runs.collect();
-        let results = runs.iter().map(|(_, run)| run.result.clone()).collect();
+        let results: Vec<_> = runs.iter().map(|(_, run)| run.result.clone()).collect();
+        let bases = runs.iter().map(|(key, _)| self.held.get(key).map(|run| run.result.clone()));
+        let bases: Vec<_> = bases.collect();
         self.held = runs.into_iter().collect();
 
         let position = EventPosition::after_entry(view.cluster().unwrap_or_default(), view.lsn());
+        if delivery == Delivery::Patches {
+            // A stream must not wait for a turn while it holds one.
+            drop((seat, view));
+            patches::prepare(&self.module, (self.user, &self.memory), bases, &results).await;
+        }
+
         let outdated: Vec<_> = self.held.values().map(|run| run.outdated.clone()).collect();
         let module = Arc::clone(&self.module);
         let is_burden =
@@ -371,6 +380,7 @@ impl Subscription for Subscriber {
         caller: &'a Caller,
         queries: &'a [Arc<LiveQuery>],
         needs_newest: bool,
+        delivery: Delivery,
     ) -> BoxFuture<'a, Result<LiveResults, Failure>> {
         let (module, mut alarm) = (Arc::clone(&self.module), self.alarm.clone());
         let failed = async move {
@@ -386,7 +396,7 @@ impl Subscription for Subscriber {
             tokio::select! {
                 biased;
                 failure = failed => Err(failure),
-                results = self.results(caller, queries, needs_newest) => results,
+                results = self.results(caller, queries, needs_newest, delivery) => results,
             }
         }
         .boxed()

@@ -6,6 +6,7 @@
 
 mod chunks;
 mod open_streams;
+mod patch;
 mod request;
 mod result;
 mod stream;
@@ -63,13 +64,31 @@ pub struct LiveResults {
     pub is_burden: Arc<dyn Fn() -> bool + Send + Sync>,
 }
 
+/// The form in which a client gets a result that differs from its last one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delivery {
+    /// The client gets the whole result, unless it has asked for patches.
+    Whole,
+    /// The client gets a patch if that is shorter.
+    Patches,
+}
+
+impl Delivery {
+    /// The wish is in the URL, because frontends of 0.6.0 refuse unknown members of the body.
+    fn of(request: &HttpRequest) -> Self {
+        let wants_patches = request.parameter("patches").is_some_and(|value| value == b"true");
+        if wants_patches { Self::Patches } else { Self::Whole }
+    }
+}
+
 /// The frontend's side of one stream.
 pub trait Subscription: Send {
     /// Returns the account that pays for the memory of the stream.
     fn memory(&self) -> &Arc<Memory>;
 
     /// Returns the results at a position that is not before that of the last call. If
-    /// `needs_newest`, the results show all that this frontend has applied by now.
+    /// `needs_newest`, the results show all that this frontend has applied by now. With
+    /// [`Delivery::Patches`], they get patches from the results of the last call where that pays.
     ///
     /// # Errors
     /// Fails if the stream must end. The error of a query is its result.
@@ -78,6 +97,7 @@ pub trait Subscription: Send {
         caller: &'a Caller,
         queries: &'a [Arc<LiveQuery>],
         needs_newest: bool,
+        delivery: Delivery,
     ) -> BoxFuture<'a, Result<LiveResults, Failure>>;
 
     /// Waits until a result of the last refresh, or a right of the caller, may have changed.
@@ -134,7 +154,8 @@ impl Session {
                 // The stream takes the user along, and leaves the session to other clients.
                 let identity = std::mem::replace(&mut self.identity, Identity::none());
                 let memory = Arc::clone(subscription.memory());
-                let stream = ResultStream::new(wanted, identity, subscription);
+                let stream =
+                    ResultStream::new(wanted, identity, subscription, Delivery::of(request));
                 WatchAnswer::Opened(chunks::of_events(stream.into_events(), memory).boxed())
             }
         })

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::chunks::Event;
 use super::open_streams::{Registration, WantedQueries};
-use super::{LiveResult, LiveResults, Subscription};
+use super::{Delivery, LiveResult, LiveResults, Subscription};
 use crate::session::ERROR_EVENT;
 use crate::session::identity::Identity;
 
@@ -28,6 +28,7 @@ pub(super) struct ResultStream {
     registration: Registration,
     identity: Identity,
     subscription: Box<dyn Subscription>,
+    delivery: Delivery,
     /// The revision in the last event, or `None` before the first one.
     sent_revision: Option<u64>,
     /// The digests of the query and of the result that the client has under each name.
@@ -39,8 +40,16 @@ impl ResultStream {
         registration: Registration,
         identity: Identity,
         subscription: Box<dyn Subscription>,
+        delivery: Delivery,
     ) -> Self {
-        Self { registration, identity, subscription, sent_revision: None, sent: BTreeMap::new() }
+        Self {
+            registration,
+            identity,
+            subscription,
+            delivery,
+            sent_revision: None,
+            sent: BTreeMap::new(),
+        }
     }
 
     /// Returns the events. The last one is the error that has ended the stream.
@@ -80,7 +89,11 @@ impl ResultStream {
                 let head = format!(
                     "id: {position}\nevent: {RESULTS_EVENT}\ndata: {{\"revision\":{revision},"
                 );
-                return Ok(Event { parts: parts_of(head, differing), is_burden: Some(is_burden) });
+                let parts = match self.delivery {
+                    Delivery::Whole => as_members(head, differing),
+                    Delivery::Patches => as_lines(head, differing),
+                };
+                return Ok(Event { parts, is_burden: Some(is_burden) });
             }
         }
     }
@@ -95,7 +108,8 @@ impl ResultStream {
         self.confirm()?;
         loop {
             let caller = self.identity.caller().clone();
-            let results = self.subscription.refresh(&caller, &queries, needs_newest).await?;
+            let results =
+                self.subscription.refresh(&caller, &queries, needs_newest, self.delivery).await?;
             // The check follows the read, so no result after a REVOKE passes it.
             self.confirm()?;
             if *self.identity.caller() == caller {
@@ -116,12 +130,12 @@ impl ResultStream {
         Ok(())
     }
 
-    /// Returns the results that the client lacks, and remembers that it gets them.
+    /// Returns the results that the client lacks, or their patches, and notes them as sent.
     fn take_differing<'a>(
         &mut self,
         wanted: &'a WantedQueries,
         results: Vec<LiveResult>,
-    ) -> Vec<(&'a str, LiveResult)> {
+    ) -> Vec<(&'a str, Bytes)> {
         assert_eq!(results.len(), wanted.by_name.len(), "each query has a result");
         self.sent.retain(|name, _| wanted.by_name.contains_key(name));
 
@@ -129,8 +143,16 @@ impl ResultStream {
         for ((name, query), result) in wanted.by_name.iter().zip(results) {
             let digests = (query.digest, result.digest);
             if self.sent.get(name) != Some(&digests) {
-                self.sent.insert(name.clone(), digests);
-                differing.push((name.as_str(), result));
+                let patch = match self.sent.insert(name.clone(), digests) {
+                    // A name that has passed to another query begins with a whole result.
+                    Some((last_query, base))
+                        if self.delivery == Delivery::Patches && last_query == query.digest =>
+                    {
+                        result.patch_from(base)
+                    }
+                    _ => None,
+                };
+                differing.push((name.as_str(), patch.unwrap_or(result.json)));
             }
         }
         differing
@@ -138,13 +160,25 @@ impl ResultStream {
 }
 
 /// Completes the text of an event, without a copy of its results.
-fn parts_of(head: String, results: Vec<(&str, LiveResult)>) -> VecDeque<Bytes> {
+fn as_members(head: String, results: Vec<(&str, Bytes)>) -> VecDeque<Bytes> {
     let mut parts = VecDeque::from([Bytes::from(head + "\"results\":{")]);
-    for (index, (name, result)) in results.into_iter().enumerate() {
+    for (index, (name, json)) in results.into_iter().enumerate() {
         let comma = if index == 0 { "" } else { "," };
-        parts.extend([format!("{comma}{}:", serde_json::Value::from(name)).into(), result.json]);
+        parts.extend([format!("{comma}{}:", serde_json::Value::from(name)).into(), json]);
     }
     parts.push_back("}}\n\n".into());
+    parts
+}
+
+/// Completes the text of an event with a line for each result or patch. So the client sees the
+/// exact text to which the next patch refers.
+fn as_lines(head: String, results: Vec<(&str, Bytes)>) -> VecDeque<Bytes> {
+    let names: serde_json::Value = results.iter().map(|(name, _)| *name).collect();
+    let mut parts = VecDeque::from([Bytes::from(format!("{head}\"names\":{names}}}"))]);
+    for (_, json) in results {
+        parts.extend(["\ndata: ".into(), json]);
+    }
+    parts.push_back("\n\n".into());
     parts
 }
 
