@@ -33,7 +33,8 @@ class Query:
     name: str
     #: The call and its arguments.
     request: bytes
-    #: The newest result or error, as JSON. A slow consumer never sees those before it.
+    #: The newest result or error, as the JSON to which a patch refers. A slow consumer sees
+    #: none before it.
     outcome: bytes | None = None
     #: The newest position at which the query is known to have that outcome.
     position: str | None = None
@@ -97,7 +98,7 @@ class LiveQueries(Follower):
         queries = self._open_queries()
         self._sent_names, self._sent_ticket = {query.name for query in queries}, self._last_ticket
         self._revision, self._awaited = None, (0, self._last_ticket)
-        return Request(PATH, b'{"add":%s}' % _additions(queries))
+        return Request(f"{PATH}?patches=true", b'{"add":%s}' % _additions(queries))
 
     def receive(self, stream: Success, event: ServerEvent) -> None:
         if event.name == "quorate.stream":
@@ -106,13 +107,12 @@ class LiveQueries(Follower):
                 None, self._send_changes, "quorate-changes", arguments, daemon=True
             ).start()
         elif event.name == "quorate.results":
-            data = json.loads(event.data)
+            self._revision, texts = _read_results(event.data)
             for query in self._open_queries():
-                if query.name in data["results"]:
-                    query.outcome = json.dumps(data["results"][query.name]).encode()
+                if query.name in texts:
+                    query.outcome = _patched(query.outcome or b"", texts[query.name])
                 if query.outcome is not None and query.name in self._sent_names:
                     query.position = event.position
-            self._revision = data["revision"]
             self._serve_ticket()
 
     def fail(self, error: CallError) -> None:
@@ -178,6 +178,29 @@ class LiveQueries(Follower):
         except Exception as error:
             log.debug("a change of the stream at %s has failed: %r", stream.answer.port.url, error)
         return None
+
+
+def _read_results(data: bytes) -> tuple[int, dict[str, bytes]]:
+    """Returns the revision of an event, and an outcome or a patch for each changed query."""
+    first, *lines = data.split(b"\n")
+    head = json.loads(first)
+    if "names" in head:
+        return head["revision"], dict(zip(head["names"], lines, strict=True))
+    # A frontend of 0.6.0 has no patches, and puts the outcomes into the first line.
+    results = head["results"].items()
+    texts = {name: json.dumps(it, separators=(",", ":")).encode() for name, it in results}
+    return head["revision"], texts
+
+
+def _patched(old: bytes, text: bytes) -> bytes:
+    """Returns the outcome after `old`, from a patch, which is an array, or from the whole."""
+    if not text.startswith(b"["):
+        return text
+    pieces = old.split(b",")
+    return b",".join(
+        item.encode() if isinstance(item, str) else b",".join(pieces[slice(*item)])
+        for item in json.loads(text)
+    )
 
 
 def _additions(queries: Iterable[Query]) -> bytes:

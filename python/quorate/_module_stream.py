@@ -35,17 +35,20 @@ class ServerEvent:
 def server_events(answer: Answer) -> Iterator[ServerEvent]:
     """Yields the whole events of a stream."""
     fields: dict[bytes, bytes] = {}
+    data: list[bytes] = []
     for line in _lines(answer):
         if line:
             name, _, value = line.partition(b":")
-            # A frontend writes the data of an event in one line.
-            if name in (b"event", b"id", b"data"):
-                fields[name] = value.removeprefix(b" ")
+            value = value.removeprefix(b" ")
+            if name == b"data":
+                data.append(value)
+            elif name in (b"event", b"id"):
+                fields[name] = value
             continue
         if b"event" in fields:
             position = fields[b"id"].decode() if b"id" in fields else None
-            yield ServerEvent(fields[b"event"].decode(), position, fields.get(b"data", b""))
-        fields = {}
+            yield ServerEvent(fields[b"event"].decode(), position, b"\n".join(data))
+        fields, data = {}, []
 
 
 def _lines(answer: Answer) -> Iterator[bytes]:

@@ -3,13 +3,18 @@
 import json
 import sys
 import threading
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from itertools import batched
 
 import pytest
 import quorate
 from commands import run
 from quorate import _module_events
-from services import PASSWORD, Relayed, relay
+from quorate._module_attempts import Success
+from quorate._module_queries import LiveQueries
+from quorate._module_stream import ServerEvent
+from services import PASSWORD, Cluster, Relayed, relay
 from waiting import SECONDS_MAX, wait_until
 
 
@@ -54,6 +59,51 @@ def test_a_slow_consumer_gets_only_the_newest_result(seats, show):
         reserve(seats, show, number)
         assert fast.sync()[-1] == number
     assert (next(slow), slow.position) == ([0, 1, 2, 3, 4], fast.position)
+
+
+def test_a_change_among_4000_rows_takes_under_2_kb(
+    seats: quorate.Module, show: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def reserve_at_once(numbers: Iterable[int]) -> None:
+        places = [{"show": show, "seat": number, "guest": "ann"} for number in numbers]
+        seats.batch([("reserve", place) for place in places], atomic=True)
+
+    def receive(queries: LiveQueries, stream: Success, event: ServerEvent) -> None:
+        sizes.append(len(event.data))
+        original(queries, stream, event)
+
+    taken, sizes = list(range(2, 8002, 2)), []
+    for part in batched(taken, 500, strict=True):
+        reserve_at_once(part)
+    original = LiveQueries.receive
+    monkeypatch.setattr(LiveQueries, "receive", receive)
+    with seats.watch("taken", show=show) as watch:
+        assert watch.get(SECONDS_MAX) == taken and max(sizes) > 15_000
+        for numbers in [1], [4001], [3, 7999]:
+            sizes.clear()
+            reserve_at_once(numbers)
+            taken = sorted(taken + numbers)
+            result = watch.get(SECONDS_MAX)
+            assert result == taken and sum(sizes) < 2000
+            result.reverse()
+
+
+def test_patches_keep_text_and_wide_integers(closed_cluster: Cluster) -> None:
+    def answer_with_patch(request: Relayed) -> None:
+        lines = ['{"result":["😀,\\"é",18446744073709551615,1]}', '[[0,3],"\\"ü,\\"",[3,4]]']
+        head = 'event: quorate.results\ndata: {"revision":0,"names":["1"]}'
+        events = "".join(f"{head}\ndata: {line}\n\n" for line in lines)
+        request.wfile.write(f"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{events}".encode())
+
+    with (
+        relay(closed_cluster.frontends[0]) as proxy,
+        quorate.Module(proxy.url, "seats", password=PASSWORD) as seats,
+    ):
+        proxy.on_post = answer_with_patch
+        watch = seats.watch("taken", show="any")
+        while len(result := watch.get(SECONDS_MAX)) < 4:
+            pass
+        assert result == ['😀,"é', 2**64 - 1, "ü,", 1]
 
 
 @pytest.mark.parametrize("is_sticky", [True, False])

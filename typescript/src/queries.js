@@ -1,6 +1,8 @@
 // The queries that a client watches, with their listeners and their last results.
 
 import { isolated, Refused } from "./errors.js";
+import { fromJson } from "./json.js";
+import { patched } from "./patches.js";
 
 /** @import { QuorateError } from "./errors.js" */
 /** @import { Scope } from "./scope.js" */
@@ -17,7 +19,7 @@ import { isolated, Refused } from "./errors.js";
  * @property {string} json its call and its arguments
  * @property {Set<Watcher>} watchers
  * @property {boolean} isAccepted true once a stream has taken it
- * @property {string} [outcome] its last result or error, in JSON
+ * @property {string} [outcome] its last result or error, as the text to which a patch refers
  */
 
 /**
@@ -29,7 +31,7 @@ function deliver({ outcome }, watcher) {
   if (outcome === undefined || outcome === watcher.seen || watcher.scope.signal.aborted) return;
   watcher.seen = outcome;
   // Each listener gets a copy, which it may change.
-  const parsed = JSON.parse(outcome);
+  const parsed = fromJson(outcome);
   if ("result" in parsed) isolated(() => watcher.listener(parsed.result));
   else isolated(() => watcher.onError(new Refused(parsed), false));
 }
@@ -86,13 +88,19 @@ export class Queries {
   }
 
   /**
-   * Takes in all results of one position, and only then calls the listeners.
-   * @param {Record<string, unknown>} results by the names of their queries
+   * Takes in all results of one position, and calls no listener yet.
+   * @param {Map<string, string>} texts outcomes or patches, by the names of their queries
    */
-  update(results) {
-    const changed = this.list().filter(({ name }) => name in results);
-    for (const query of changed) query.outcome = JSON.stringify(results[query.name]);
-    for (const query of changed) {
+  update(texts) {
+    for (const query of this.#all.values()) {
+      const text = texts.get(query.name);
+      if (text !== undefined) query.outcome = patched(query.outcome ?? "", text);
+    }
+  }
+
+  /** Calls the listeners that have not seen the last outcome of their query. */
+  notify() {
+    for (const query of this.list()) {
       for (const watcher of [...query.watchers]) deliver(query, watcher);
     }
   }

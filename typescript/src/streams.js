@@ -43,10 +43,11 @@ export class Reconnector {
   }
 
   /**
-   * Yields the events of one stream, and throws what has ended it.
+   * Yields the events of one stream, and throws what has ended it. An event is overtaken if the
+   * next one has the same name, and has arrived already.
    * @param {Scope} scope ends with the stream
    * @param {Outgoing} request
-   * @returns {AsyncGenerator<ServerEvent, never, undefined>}
+   * @returns {AsyncGenerator<ServerEvent & {isOvertaken: boolean}, never, undefined>}
    */
   async *read(scope, request) {
     try {
@@ -67,11 +68,12 @@ export class Reconnector {
         // The time that the consumer takes is no silence of the frontend.
         scope.clearLimit();
         if (!chunk?.value) throw new NoAnswer(`${base} has closed the stream`);
-        for (const event of parser.push(chunk.value)) {
+        const events = parser.push(chunk.value);
+        for (const [at, event] of events.entries()) {
           scope.signal.throwIfAborted();
           if (event.name === "quorate.error") throw failureIn(event);
           this.#openedAt ??= performance.now();
-          yield event;
+          yield { ...event, isOvertaken: events[at + 1]?.name === event.name };
         }
       }
     } finally {

@@ -2,7 +2,7 @@
 
 import { describe, hasStatus, isolated, NoAnswer, Refused, Unavailable } from "./errors.js";
 import { exchange } from "./frontends.js";
-import { fromJson } from "./json.js";
+import { readResults } from "./patches.js";
 import { Queries } from "./queries.js";
 import { Reconnector } from "./streams.js";
 
@@ -45,6 +45,8 @@ function bodyOf({ add, remove }, stream) {
 
 export class Watches {
   queries = new Queries(() => this.#schedule());
+  /** The LSN in the position of the last results. */
+  lsn = 0;
   #root;
   #frontends;
   #attemptTimeoutMs;
@@ -162,13 +164,17 @@ export class Watches {
    * @param {Change} opening
    */
   async #read(streams, stream, opening) {
-    const request = { path: PATH, body: bodyOf(opening) };
-    for await (const { name, data } of streams.read(stream.scope, request)) {
+    const request = { path: `${PATH}?patches=true`, body: bodyOf(opening) };
+    for await (const { name, id, data, isOvertaken } of streams.read(stream.scope, request)) {
       if (name === "quorate.stream") stream.id = JSON.parse(data).stream;
       if (name !== "quorate.results") continue;
-      const { revision, results } = fromJson(data);
+      const { revision, texts } = readResults(data);
+      this.lsn = Number(id?.split("-")[2]);
+      this.queries.update(texts);
+      // Thousands of patches fit into the network's buffers. Slow listeners skip to the last one.
+      if (isOvertaken) continue;
       stream.revision = revision;
-      this.queries.update(results);
+      this.queries.notify();
       this.#setConnected(true);
       this.#completeChange(stream);
     }

@@ -42,7 +42,7 @@ async function scripted(t, onPost, options) {
     if (asked.method === "GET") return answer.end(JSON.stringify(DESCRIPTION));
     const { "idempotency-key": key, "quorate-order": order } = asked.headers;
     const body = await text(asked).catch(() => "");
-    const post = { call: String(asked.url?.split("/").at(-1)), body, key, order };
+    const post = { call: String(asked.url?.split("?")[0].split("/").at(-1)), body, key, order };
     onPost(post, answer, posts.push(post));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -241,4 +241,47 @@ test("a wide integer that an old module writes as a number keeps its digits", as
   const exact = ["9007199254740993", "-9007199254740993", 2 ** 53 - 1, 'a "9007199254740993'];
   assert.deepEqual(await client.call("put"), exact);
   assert.deepEqual(await new Promise((done) => client.watch("get", {}, done)), exact);
+});
+
+/**
+ * Returns an event for the first query of a client that has asked for patches.
+ * @param {unknown} line
+ */
+const eventWith = (line) =>
+  `event: quorate.results\ndata: {"revision":0,"names":["1"]}\ndata: ${line}\n\n`;
+
+test("patches keep text and wide integers, whatever a listener does to its results", async (t) => {
+  const streams = /** @type {ServerResponse[]} */ ([]);
+  const { client } = await scripted(t, (_, answer) => streams.push(answer));
+  const seen = /** @type {unknown[][]} */ ([]);
+  client.watch("get", {}, (result) => seen.push(/** @type {unknown[]} */ (result).reverse()));
+  await eventually(() => assert.equal(streams.length, 1));
+
+  const lines = [
+    '{"result":["😀,\\"é",9007199254740993,1]}',
+    JSON.stringify([[0, 3], '"\\\\,\u2028"', [3, 4]]),
+    JSON.stringify(['{"result":[0', [2, 6]]),
+  ];
+  for (const [at, line] of lines.entries()) {
+    await eventually(() => assert.equal(seen.length, at));
+    streams[0].write(eventWith(line));
+  }
+  const expected = [
+    [1, "9007199254740993", '😀,"é'],
+    [1, "\\,\u2028", "9007199254740993", '😀,"é'],
+    [1, "\\,\u2028", "9007199254740993", 0],
+  ];
+  await eventually(() => assert.deepEqual(seen, expected));
+});
+
+test("a listener skips the patches that have piled up", async (t) => {
+  const { client } = await scripted(t, (_, answer) => {
+    answer.write(eventWith('{"result":[0,0]}'));
+    for (let at = 1; at <= 1000; at++)
+      answer.write(eventWith(`[[0,${at}],"${at}",[${at},${at + 1}]]`));
+  });
+  const seen = /** @type {unknown[]} */ ([]);
+  client.watch("get", {}, (result) => seen.push(result));
+  await eventually(() => assert.deepEqual(seen.at(-1), [...Array(1001).keys(), 0]));
+  assert.ok(seen.length < 100, `the listener was called ${seen.length} times`);
 });

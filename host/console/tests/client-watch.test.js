@@ -17,7 +17,7 @@ const cluster = Seats.forFile();
 /** @param {Relay} relay */
 const openings = (relay) =>
   relay.requests.filter(
-    ({ path, body }) => path.endsWith("watch.json") && !JSON.parse(body).stream,
+    ({ path, body }) => path.includes("watch.json") && !JSON.parse(body).stream,
   );
 
 test("all watches share one stream, come and go, and get only results that differ", async (t) => {
@@ -59,6 +59,38 @@ test("after sync, the watches show a command that another frontend has answered"
     expected.push(seat);
     assert.deepEqual([left.seen.at(-1), right.seen.at(-1)], [expected, expected]);
   }
+});
+
+test("a change among 4,000 rows takes under 2 kB, also after a new connection", async (t) => {
+  const [relay, writer] = [await Relay.start(t, cluster.restUrls()[1]), cluster.client(t)];
+  const taken = Array.from({ length: 4000 }, (_, at) => 2 * at + 2);
+  const reserve = (/** @type {number[]} */ numbers) =>
+    writer.batch(
+      numbers.map((seat) => ({ call: "reserve", arguments: place("large", seat) })),
+      { atomic: true },
+    );
+  for (let at = 0; at < taken.length; at += 500) await reserve(taken.slice(at, at + 500));
+  const seats = cluster.client(t, { urls: relay.url });
+  const watched = record(seats, { show: "large" });
+
+  /** @param {number[]} numbers */
+  async function bytesFor(...numbers) {
+    const before = relay.answeredBytes;
+    await reserve(numbers);
+    taken.push(...numbers);
+    await watched.shows(taken.sort((left, right) => left - right));
+    return relay.answeredBytes - before;
+  }
+  await watched.shows(taken);
+  assert.ok(relay.answeredBytes > 15_000);
+  const sizes = [await bytesFor(1), await bytesFor(4001), await bytesFor(3, 7999)];
+
+  // Status 410 makes the client open a new stream.
+  relay.plan(410);
+  await seats.sync();
+  assert.equal(openings(relay).length, 2);
+  sizes.push(await bytesFor(9000));
+  assert.ok(Math.max(...sizes) < 2000, `the changes took ${sizes} bytes`);
 });
 
 test("a query that fails, and queries above the limit, disturb no other watch", async (t) => {

@@ -20,6 +20,8 @@ export class Relay {
   requests = /** @type {Relayed[]} */ ([]);
   /** The number of answers that have not ended. */
   open = 0;
+  /** The bytes of all bodies that the frontend has answered with. */
+  answeredBytes = 0;
   /** @type {(sent: Relayed) => Fate | Promise<Fate>} */
   decide = () => "pass";
 
@@ -68,6 +70,7 @@ export class Relay {
 
     const onward = request(target + path, { method, headers }, (got) => {
       if (fate === "pass") {
+        got.on("data", (chunk) => (this.answeredBytes += chunk.length));
         return pipeline(got, answer.writeHead(got.statusCode ?? 502, got.headers), () => {});
       }
       got.destroy();
