@@ -118,7 +118,7 @@ pub use transaction::TransactionDemands;
 pub(crate) use user_memory::UploadCharge;
 pub use user_memory::UserMemory;
 use variables::{SessionValues, Values};
-pub use watch::{LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
+pub use watch::{Delivery, LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
 
 use crate::access::Login;

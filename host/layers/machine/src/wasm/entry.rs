@@ -169,6 +169,11 @@ impl EntryRun {
         self.live = None;
     }
 
+    /// Returns the module whose commands this runs.
+    pub(crate) fn module(&self) -> &Module {
+        &self.module
+    }
+
     /// Returns whether this runs the commands of `module`.
     pub fn is_of(&self, module: &Arc<Module>) -> bool {
         Arc::ptr_eq(&self.module, module)

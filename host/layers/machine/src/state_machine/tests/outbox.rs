@@ -210,7 +210,7 @@ fn a_request_is_undone_with_its_batch_whose_later_calls_see_its_key() {
     let mut run_batch = |is_atomic| {
         let calls = ["CALL buy(1, 500)", "CALL forget(1)", "CALL buy(1, 700)"];
         let calls = calls.map(|call| BatchedCall::Command(call.into())).to_vec();
-        let (digest, batch) = (shop.guest.digest(), CallBatch { is_atomic, calls });
+        let (digest, batch) = (shop.guest.digest(), CallBatch { is_atomic, calls, import: None });
         shop.cluster.run([Action::Batch(BatchCommand { key: None, digest, batch })]);
         (shop.waiting().len(), shop.view().receiver_backlogs().unwrap().len())
     };
