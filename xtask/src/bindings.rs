@@ -80,6 +80,7 @@ pub fn generate() -> Result<()> {
             include quorate:space/imports@0.6.0;
             include quorate:watch/imports@0.6.0;
             include quorate:outbox/imports@0.7.0;
+            include quorate:claims/imports@0.7.0;
         }";
 
     let mut resolve = Resolve::default();

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::access::Access;
 use crate::describe::Description;
 use crate::layout::{Fingerprint, Layout, queue_prefix};
 use crate::outbound::{HookDeclaration, OutboxDeclaration};
@@ -17,6 +18,8 @@ const WITH_POLICIES: u8 = 4;
 const WITH_OWN_PATHS: u8 = 5;
 /// The same for outboxes and hooks, which precede those paths.
 const WITH_RECEIVERS: u8 = 6;
+/// The same for the access to calls and the names of claims, which precede the outboxes.
+const WITH_CALLERS: u8 = 7;
 /// The maximum number of lists, maps and options around a type.
 const NESTING_MAX: usize = 32;
 
@@ -64,11 +67,20 @@ pub struct Api {
     pub outboxes: Vec<OutboxDeclaration>,
     /// The functions that get webhooks. They need level 10.
     pub hooks: Vec<HookDeclaration>,
+    /// The access to each call that has a mark, by the call's name. A mark needs level 10.
+    pub access: BTreeMap<String, Access>,
+    /// The names of the claims that the module gets of a caller's token. They need level 10.
+    pub claims: Vec<String>,
 }
 
 /// An interface has the lowest version that can hold it: release 0.4.0 reads 1, and 0.5.0 reads 2.
 impl Codec for Api {
     fn encode(&self, out: &mut Writer) {
+        if self.declares_callers() {
+            out.byte(WITH_CALLERS);
+            self.access.encode(out);
+            self.claims.encode(out);
+        }
         if !self.receivers().is_empty() {
             out.byte(WITH_RECEIVERS);
             self.outboxes.encode(out);
@@ -100,7 +112,11 @@ impl Codec for Api {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (outboxes, hooks, version) = match input.byte()? {
+        let (access, claims, version) = match input.byte()? {
+            WITH_CALLERS => (Codec::decode(input)?, Codec::decode(input)?, input.byte()?),
+            version => (BTreeMap::new(), Vec::new(), version),
+        };
+        let (outboxes, hooks, version) = match version {
             WITH_RECEIVERS => (Codec::decode(input)?, Codec::decode(input)?, input.byte()?),
             version => (Vec::new(), Vec::new(), version),
         };
@@ -128,6 +144,8 @@ impl Codec for Api {
             own_paths,
             outboxes,
             hooks,
+            access,
+            claims,
         })
     }
 }

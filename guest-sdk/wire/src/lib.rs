@@ -16,6 +16,7 @@
 //! [`calendar`] and [`store_url`] are no formats. They are here because host and modules must read
 //! dates and URLs in the same way.
 
+pub mod access;
 #[doc(hidden)]
 pub mod api;
 pub mod calendar;

@@ -3,6 +3,9 @@
 
 /// The number of the user `root`.
 pub const ROOT_USER: u64 = 1;
+/// The number of each caller who has not logged in. No user or role has it. A visitor has an empty
+/// name and no role, not even [`PUBLIC`].
+pub const VISITOR: u64 = u64::MAX - 1;
 
 /// The number of the role `root`, which has every privilege.
 pub const ROOT_ROLE: u64 = 1;

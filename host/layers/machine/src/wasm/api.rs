@@ -26,6 +26,7 @@ impl Needs {
     /// Returns the needs of a module with an [`Api`].
     pub(crate) fn of_api(api: &Api) -> Self {
         let (level, release, interface) = match api.layout.as_ref().map(|it| &it.extension) {
+            _ if api.declares_callers() => (Level::TENTH, "0.7.0", "marks of access, or claims"),
             _ if !api.receivers().is_empty() => (Level::TENTH, "0.7.0", "an outbox or a hook"),
             _ if api.has_policies() => (Level::TENTH, "0.7.0", "a policy of a table or queue"),
             _ if api.own_paths.is_some() => (Level::TENTH, "0.7.0", "a list of its own paths"),
@@ -68,6 +69,7 @@ pub(super) fn check(api: &Api, imports: &[&str]) -> Result<(), String> {
     check_names("tables", api.tables.iter().map(|table| &table.name))?;
     check_fields(api, "live topics", &api.topics)?;
     check_receivers(api)?;
+    api.check_caller_declarations()?;
     for call in &api.calls {
         check_fields(api, "arguments", &call.arguments)?;
         check_shape(api, &call.result)?;
@@ -141,7 +143,17 @@ fn check_shape(api: &Api, shape: &Shape) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_wire::access::Access;
+
     use super::*;
+
+    #[test]
+    fn a_mark_of_access_and_a_claim_each_need_level_10() {
+        let (mut marked, mut claiming) = (Api::default(), Api::default());
+        marked.access.insert("look".to_owned(), Access::Public);
+        claiming.claims.push("email".to_owned());
+        assert_eq!([marked, claiming].map(|api| Needs::of_api(&api).level), [Level::TENTH; 2]);
+    }
 
     #[test]
     fn what_would_break_a_stream_a_client_or_a_key_is_refused() {
