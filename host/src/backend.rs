@@ -247,8 +247,11 @@ impl Backend for Services {
         let active = choice::chosen(&view, caller, name)?;
         let Description { name, version, guarded, .. } = active.module.description();
         let (name, version) = (name.clone(), version.clone());
-        let has_grant = !guarded || permission::check_grant(&view, caller, active).is_ok();
-        Ok(active.module.api().cloned().map(|api| Application { name, version, api, has_grant }))
+        let refusal = permission::check_module(&view, caller, active).err();
+        let has_grant = refusal.is_none()
+            && (!guarded || permission::check_grant(&view, caller, active).is_ok());
+        let api = active.module.api().cloned();
+        Ok(api.map(|api| Application { name, version, api, has_grant, refusal }))
     }
 
     fn has_post_route(

@@ -139,6 +139,7 @@ mod typescript_twins;
 mod vending;
 mod verify;
 mod visible;
+mod visitors;
 mod webhooks;
 
 /// Creates a temporary folder. It is removed when the returned value is dropped.

@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_wire::roles::VISITOR;
 use quorate_wire::{Failure, Reply, errors};
 use tokio::time::{Instant, timeout};
 
 use super::Services;
-use super::permission::check_module;
+use super::permission::check_any_use;
 use crate::cluster::modules::shares::{Admitted, CommandSize, UserShare};
 use crate::session::{Answer, StatementContext};
+use crate::state_machine::privileges::check_login;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Rejection};
 
@@ -18,22 +20,25 @@ const NAME_BYTES_MAX: usize = 100;
 /// The longest time for which a request waits until a new cluster has activated its first module.
 const FIRST_MODULE_TIME: Duration = Duration::from_secs(30);
 
-/// Returns the module with this name, or the default module, if the caller may use it.
+/// Returns the module with this name, or the default module, if the caller has any use of it.
 ///
 /// # Errors
 /// 1032 if no module with this name is active, 1105 if none at all is, and the errors of
-/// [`check_module`].
+/// [`check_any_use`].
 pub fn chosen<'v>(
     view: &'v MachineView,
     caller: &Caller,
     name: Option<&str>,
 ) -> Result<&'v Active, Failure> {
-    let absent = || match name {
-        Some(name) => inactive(view, caller, name),
-        None => Rejection::NoModule.failure(),
+    let Some(active) = view.module(name) else {
+        // A visitor does not learn which modules exist.
+        check_login(caller)?;
+        return Err(match name {
+            Some(name) => inactive(view, caller, name),
+            None => Rejection::NoModule.failure(),
+        });
     };
-    let active = view.module(name).ok_or_else(absent)?;
-    check_module(view, caller, active)?;
+    check_any_use(view, caller, active)?;
     Ok(active)
 }
 
@@ -63,7 +68,7 @@ fn inactive(view: &MachineView, caller: &Caller, name: &str) -> Failure {
         true => "it is installed, and waits for ACTIVATE MODULE .. BESIDE",
         false => "it is not installed",
     };
-    let usable = view.active_modules().filter(|active| check_module(view, caller, active).is_ok());
+    let usable = view.active_modules().filter(|active| check_any_use(view, caller, active).is_ok());
     let names: Vec<_> = usable.map(Active::name).collect();
     let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     let message = format!("the module '{name}' is not active: {reason}. You can use: {names}");
@@ -103,6 +108,10 @@ impl Services {
         size: CommandSize,
         work: u64,
     ) -> Result<Option<Admitted>, Failure> {
+        if context.caller.id == VISITOR {
+            let module = context.module.as_deref();
+            return Box::pin(self.cluster.admit_visitor(module, size, context.deadline)).await;
+        }
         if work > 0
             && let Some(share) = self.user_share(context)
         {

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::Services;
 use crate::session::StatementContext;
-use crate::state_machine::privileges::{self, Access};
+use crate::state_machine::privileges::{self, Access, CallMarks};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, HostCommand};
 
@@ -130,6 +130,35 @@ pub fn of_lifecycle(statement: &ModuleStatement) -> &'static [OneOf] {
 pub fn check_module(view: &MachineView, caller: &Caller, active: &Active) -> Result<(), Failure> {
     let caller = view.accounts().admit(caller)?;
     privileges::check_active(view.accounts(), &caller, active)
+}
+
+/// Checks that a caller may use a module, or at least make one of its calls. That admits no request
+/// yet: each needs [`check_call`] or [`check_module`].
+///
+/// # Errors
+/// As [`check_module`].
+pub fn check_any_use(view: &MachineView, caller: &Caller, active: &Active) -> Result<(), Failure> {
+    let (accounts, caller) = (view.accounts(), view.accounts().admit(caller)?);
+    if CallMarks::of(&active.module).is_some_and(|marks| marks.admit_any(accounts, &caller)) {
+        return Ok(());
+    }
+    privileges::check_active(accounts, &caller, active)
+}
+
+/// Checks that a caller may make the call with this name.
+///
+/// # Errors
+/// As [`check_module`], and 5203 without the role that the call needs.
+pub fn check_call(
+    view: &MachineView,
+    caller: &Caller,
+    active: &Active,
+    call: &str,
+) -> Result<(), Failure> {
+    match CallMarks::of(&active.module) {
+        Some(marks) => marks.check(view.accounts(), &view.accounts().admit(caller)?, call),
+        None => check_module(view, caller, active),
+    }
 }
 
 /// Checks that a caller has the privilege `USE MODULE`. A guarded service does not waive it for a

@@ -23,6 +23,7 @@ import { useRef } from "./view.js";
  * @property {string} name
  * @property {string} doc
  * @property {boolean} is_command
+ * @property {"public" | {role: string} | null} access is null for a call without a mark
  * @property {Member[]} arguments
  * @property {Shape} result
  *

@@ -41,6 +41,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use address::{AddressSettings, Machine, ThisMachine};
+pub use applications::VisitorLimits;
 pub use backups::BackupConfig;
 pub use budget::{Budget, Limit};
 use clap::ValueEnum;

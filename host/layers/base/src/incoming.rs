@@ -31,7 +31,7 @@ use entry::secured;
 pub use fair::{FairPermit, FairSemaphore, PerUser};
 use futures_util::{Stream, StreamExt};
 use handshakes::Handshakes;
-pub use places::{Places, Taken};
+pub use places::{Places, Taken, network};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};

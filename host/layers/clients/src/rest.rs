@@ -8,7 +8,8 @@
 //!
 //! The server answers some requests itself: those for tokens ([`oauth`]), the questions of browsers
 //! ([`origins`]), webhooks ([`hooks`]), and those for the events, the live queries and the OpenAPI
-//! document of a module for applications.
+//! document of a module for applications. Requests without a login have limits of their own
+//! ([`visitors`]).
 //!
 //! Answers are not compressed: the documents in them are sent from memory without a copy.
 
@@ -17,6 +18,7 @@ mod body;
 mod hooks;
 mod oauth;
 mod origins;
+mod visitors;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -32,13 +34,14 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::origins::AllowedOrigin;
+use crate::access::Login;
 use crate::config::Port;
 use crate::query::Memory;
-use crate::session::credentials::{Peer, challenged};
+use crate::session::credentials::{Peer, challenged, is_visitor};
 use crate::session::front::Front;
 use crate::session::trace::{TimedStage, Trace};
 use crate::session::web::{self, Listener, Replied, dispatch, response_of};
-use crate::session::{FrontendServices, HttpReply, Verdict, WatchClient, signpost};
+use crate::session::{FrontendServices, HttpReply, Sessions, Verdict, WatchClient, signpost};
 
 /// The status for clients whose address is not trusted.
 const FORBIDDEN: u16 = 403;
@@ -135,8 +138,11 @@ async fn reply(
     if oauth::asks_for_token(&parts) {
         return Ok((oauth::answer(services.sessions(), peer, &parts, body).await, None));
     }
-    let (login, user) = acting::log_in(services.sessions(), peer, &parts.headers).await?;
+    let logged_in = log_in_unless_visitor(services.sessions(), peer, &parts).await?;
     drop(logging_in);
+    let Some((login, user)) = logged_in else {
+        return Box::pin(visitors::reply(services, peer, (parts, body), memory)).await;
+    };
     let mut session = services.sessions().open_for(peer.address, login)?;
     if let Some(user) = user {
         session.act_for(user)?;
@@ -154,6 +160,24 @@ async fn reply(
     };
     drop(receiving);
     dispatch(services, &mut session, module_request(parts, body), WatchClient::Application).await
+}
+
+/// Returns the login and the user for whom it acts, or `None` for a visitor of a public module.
+async fn log_in_unless_visitor(
+    sessions: &Sessions,
+    peer: &Peer,
+    request: &Parts,
+) -> Result<Option<(Login, Option<u64>)>, Failure> {
+    let (headers, path) = (&request.headers, request.uri.path());
+    let may_visit = || is_visitor(sessions, peer, headers) && sessions.has_public_calls(path);
+    if may_visit() {
+        return Ok(None);
+    }
+    match acting::log_in(sessions, peer, headers).await {
+        // Before a refusal the frontend catches up, and may have applied a swap.
+        Err(_) if may_visit() => Ok(None),
+        logged_in => logged_in.map(Some),
+    }
 }
 
 /// Returns the request as the module gets it: without the password or token of the client.

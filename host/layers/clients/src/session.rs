@@ -69,6 +69,7 @@ pub mod trace;
 mod transaction;
 mod user_memory;
 mod variables;
+mod visitors;
 mod watch;
 pub mod web;
 
@@ -118,6 +119,7 @@ pub use transaction::TransactionDemands;
 pub(crate) use user_memory::UploadCharge;
 pub use user_memory::UserMemory;
 use variables::{SessionValues, Values};
+pub(crate) use visitors::{VISITOR_BODY_BYTES_MAX, Visit, visitor_login};
 pub use watch::{LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
 

@@ -1,14 +1,15 @@
 //! Finds out which statements are costly, and keeps them from delaying other users.
 //!
-//! A user whose evaluations have used up its share gets few threads, of low priority. A command
-//! that may be costly has a trial, which tells its work. The simulation does neither, because both
-//! depend on processor time.
+//! A user whose evaluations have used up its share gets few threads, of low priority. Visitors
+//! always get these. A command that may be costly has a trial, which tells its work. The simulation
+//! does neither, because both depend on processor time.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use quorate_wire::Failure;
+use quorate_wire::roles::VISITOR;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
@@ -86,6 +87,10 @@ impl Evaluator {
         }
         let (asked, trials) = (share.clone(), Arc::clone(&self.costly.trials));
         let work = move |limit| work(limit, Some(Gauge { began: thread_time(), share, trials }));
+        if user == VISITOR {
+            return self.slow()?.run(user, deadline, work).await;
+        }
+
         // The thread decides, because the share may be used up while the work waits for it.
         let first = move |limit| match asked.is_some_and(|share| share.evaluates_too_much()) {
             true => Ok(Err(work)),

@@ -1,16 +1,20 @@
 //! Checks the idempotency key of a request, and finds the answer that the state keeps for it.
 
 use quorate_wire::api::failure_json;
+use quorate_wire::roles::VISITOR;
 use quorate_wire::{Codec, Failure, HttpAnswer, Reply, errors};
 
 use super::application::add_command_position;
 use super::resolve::{RequestKind, ResolvedRequest};
 use crate::session::Request;
 use crate::state_machine::{KeptAnswer, UsedKey};
-use crate::types::{Feature, IdempotencyKey, Lsn, Outcome};
+use crate::types::{CallOrder, Feature, IdempotencyKey, Lsn, Outcome};
 
 /// Maximum length of a key, in bytes.
 const KEY_BYTES_MAX: usize = 255;
+
+/// The hexadecimal digits by which a name counts as random: those of a UUID.
+const RANDOM_DIGITS_MIN: usize = 32;
 
 /// The status of the answer to a key that may be forgotten, as of each unknown outcome.
 pub(super) const EXPIRED_STATUS: u16 = 500;
@@ -26,6 +30,23 @@ fn expired(horizon: u64) -> Reply {
 
 fn unreadable(reason: impl ToString) -> Failure {
     Failure::of(errors::OUTCOME_UNKNOWN, reason.to_string())
+}
+
+/// Checks that nobody can guess the key of a visitor, or the client in its order.
+///
+/// All visitors are one user, so only these names keep their answers and their orders apart. An
+/// address could not: an office shares one, and a repetition may come from another.
+fn check_secrecy(key: &str, order: Option<&CallOrder>) -> Result<(), Failure> {
+    let is_random = |name: &str| {
+        let mut parts = name.split(|letter: char| !letter.is_ascii_hexdigit() && letter != '-');
+        parts.any(|part| part.bytes().filter(u8::is_ascii_hexdigit).count() >= RANDOM_DIGITS_MIN)
+    };
+    if is_random(key) && order.is_none_or(|order| is_random(&order.client)) {
+        return Ok(());
+    }
+    let message = "without a login, an Idempotency-Key and a Quorate-Order must each contain a \
+                   random UUID, so that no other visitor can guess them";
+    Err(Failure::of(errors::INVALID_ARGUMENT, message))
 }
 
 impl ResolvedRequest {
@@ -54,6 +75,10 @@ impl ResolvedRequest {
                  such as a UUID"
             );
             return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+        }
+
+        if user == VISITOR {
+            check_secrecy(text, request.order())?;
         }
 
         let Some(hash) = request.hash_for_key() else { return Ok(None) };

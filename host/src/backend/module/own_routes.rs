@@ -12,7 +12,8 @@ use quorate_wire::{Body, BodyPart, Failure, HttpRequest, Reply, errors};
 
 use super::Services;
 use super::failures::passing;
-use super::resolve::ResolvedRequest;
+use super::resolve::{RequestKind, ResolvedRequest};
+use crate::backend::choice::chosen;
 use crate::session::{Request, StatementContext};
 use crate::types::ModuleDigest;
 use crate::wasm::{Evaluation, ReadError};
@@ -47,8 +48,11 @@ impl Services {
         context: StatementContext,
         path: &'static str,
     ) -> Result<bool, Failure> {
-        let request = probe("POST", path);
-        let resolved = self.resolve(&context, &request).map_err(|why| passing(&request, why))?;
+        // The caller does not get the module's answer, so the right to any call is enough.
+        let view = self.cluster.machine().view();
+        let active = chosen(&view, &context.caller, context.module.as_deref());
+        let active = active.map_err(|why| passing(&probe("POST", path), why))?.clone();
+        let resolved = ResolvedRequest { view, active, kind: RequestKind::Undeclared };
         self.module_has_route(&context, &resolved, "POST", path).await
     }
 

@@ -6,6 +6,7 @@ use super::Services;
 use super::batches::wrong_method;
 use super::failures::passing;
 use super::resolve::{RequestKind, ResolvedRequest};
+use crate::backend::permission::check_module;
 use crate::session::{BATCH_PATH, Request, StatementContext};
 use crate::types::{IdempotencyKey, Lsn};
 
@@ -51,6 +52,9 @@ impl Services {
                 return Ok(EvaluationPlan { resolved, is_batch, key: None, answer });
             }
             is_batch = true;
+        } else if resolved.kind == RequestKind::Batch {
+            // The module answers the path itself, so no mark of a call covers the request.
+            check_module(&resolved.view, &context.caller, &resolved.active)?;
         }
 
         // If this state has the effect of an earlier request with the key, it also has its answer.

@@ -7,7 +7,9 @@ use quorate_wire::Failure;
 
 use super::Services;
 use crate::backend::choice::chosen;
+use crate::backend::permission::{check_call, check_module};
 use crate::session::{BATCH_PATH, Request, StatementContext};
+use crate::state_machine::privileges::CallMarks;
 use crate::state_machine::{Active, MachineView};
 use crate::types::Caller;
 
@@ -37,7 +39,7 @@ impl ResolvedRequest {
     /// Admits a request to the module with this name, or to the default module.
     ///
     /// # Errors
-    /// Fails if the module is not active, or if the caller may not use it.
+    /// Fails if the module is not active, or if the caller may not make this request.
     pub fn new(
         view: MachineView,
         caller: &Caller,
@@ -56,7 +58,28 @@ impl ResolvedRequest {
                 None => RequestKind::Undeclared,
             }
         });
-        Ok(Self { view, active, kind })
+        let resolved = Self { view, active, kind };
+        resolved.check_access(caller, request)?;
+        Ok(resolved)
+    }
+
+    /// Checks a request by the marks of a service. Without marks, its module has admitted it.
+    fn check_access(&self, caller: &Caller, request: &Request) -> Result<(), Failure> {
+        let Self { view, active, kind } = self;
+        let Some(CallMarks { api, .. }) = CallMarks::of(&active.module) else { return Ok(()) };
+        match request.declared_in(api) {
+            Some(declared) => check_call(view, caller, active, &declared.name)?,
+            // Each call of a batch is resolved as a request of its own.
+            None if *kind == RequestKind::Batch => {}
+            None => check_module(view, caller, active)?,
+        }
+
+        // The host reads an executable comment, and the SDK skips it. So the module may find
+        // another call in such a statement than the host.
+        let Some(text) = request.text().filter(|text| text.contains("/*!")) else { return Ok(()) };
+        let text = text.to_ascii_lowercase();
+        let mut named = api.calls.iter().filter(|it| text.contains(&it.name.to_ascii_lowercase()));
+        named.try_for_each(|call| check_call(view, caller, active, &call.name))
     }
 
     /// Returns whether the request names commands, or goes to a module without an interface.

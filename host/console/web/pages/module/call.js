@@ -28,8 +28,15 @@ const [GIVEN, LEFT_OUT, NULL] = ["Value", "Leave out", "null"];
 /** The time within which a second click belongs to the first one, in milliseconds. */
 const DOUBLE_CLICK_MS = 500;
 
-/** @param {ServiceCall} call */
-export const kindBadge = (call) => (call.is_command ? badge("command", "info") : badge("query"));
+/**
+ * Shows the kind of a call, and who may make it if the service says so.
+ * @param {ServiceCall} call
+ */
+export function kindBadge({ is_command, access }) {
+  const kind = is_command ? badge("command", "info") : badge("query");
+  if (!access) return kind;
+  return html`${kind} ${badge(access === "public" ? "public" : `role ${access.role}`)}`;
+}
 
 /**
  * @param {Member} argument

@@ -4,7 +4,25 @@ use reqwest::Url;
 
 use super::{Config, ConfigError, Settings, Value};
 
+/// The limits of a frontend for clients without a login.
+#[derive(Debug, Clone, Copy)]
+pub struct VisitorLimits {
+    /// The calls in a second of all visitors together.
+    pub calls: u32,
+    /// The calls in a second from one address.
+    pub calls_per_address: u32,
+    /// The open streams of all visitors together.
+    pub streams: usize,
+    /// The open streams of one address.
+    pub streams_per_address: usize,
+}
+
 impl Config {
+    /// Returns the values of the keys that begin with `max_visitor_`.
+    pub fn visitor_limits(&self) -> VisitorLimits {
+        visitor_limits(&self.settings).expect("the values were checked")
+    }
+
     /// Returns whether `allowed_origins` has the value of a header `Origin`.
     pub fn allows_origin(&self, origin: &str) -> bool {
         origins(&self.settings).is_ok_and(|allowed| allowed.iter().any(|it| it == origin))
@@ -18,7 +36,18 @@ impl Config {
 
 /// Checks the keys of this file.
 pub(super) fn check(settings: &Settings) -> Result<(), ConfigError> {
-    origins(settings).and(max_event_streams(settings)).map(drop)
+    origins(settings).and(visitor_limits(settings)).map(drop)
+}
+
+fn visitor_limits(settings: &Settings) -> Result<VisitorLimits, ConfigError> {
+    let value = |key| Value::of(settings, key);
+    Ok(VisitorLimits {
+        calls: value("max_visitor_calls").parsed("a number")?,
+        calls_per_address: value("max_visitor_calls_per_address").parsed("a number")?,
+        // The other half is left to users.
+        streams: max_event_streams(settings)? / 2,
+        streams_per_address: value("max_visitor_streams_per_address").parsed("a number")?,
+    })
 }
 
 fn max_event_streams(settings: &Settings) -> Result<usize, ConfigError> {

@@ -260,9 +260,9 @@ mod tests {
                 let settings = Settings::new();
                 let derived = (config.login_without_majority(), config.console_rows());
                 let of_apps = (config.allows_origin(value), config.max_event_streams());
-                let slow = config.slow_request_ms();
+                let (visitors, slow) = (config.visitor_limits(), config.slow_request_ms());
                 format!(
-                    "{:?} {derived:?} {of_apps:?} {slow}",
+                    "{:?} {derived:?} {of_apps:?} {visitors:?} {slow}",
                     Config { settings, ..config.clone() }
                 )
             };

@@ -1,10 +1,21 @@
 //! Places for which addresses compete: connections, handshakes, and logins that wait.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+
+/// Returns the address to which a limit counts a client. An IPv6 client can choose the last 64 bits
+/// of its address freely.
+pub fn network(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) if !address.is_loopback() => {
+            Ipv6Addr::from(u128::from(address) >> 64 << 64).into()
+        }
+        address => address,
+    }
+}
 
 /// Counts the places of one kind that are taken. All clones share the count.
 #[derive(Debug, Clone, Default)]

@@ -15,7 +15,7 @@
 //! could send thousands of passwords before the first failure is known.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +26,7 @@ use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::incoming::{Places, Taken};
+use crate::incoming::{Places, Taken, network};
 
 /// The number of failures after which there is no pause yet.
 const FREE_FAILURES: u32 = 5;
@@ -326,17 +326,6 @@ impl Drop for UnderWay<'_> {
         let Self(pauses, subjects) = &*self;
         let mut tables = pauses.tables.lock();
         subjects.iter().for_each(|subject| tables.end(subject));
-    }
-}
-
-/// Returns the address to which failures are counted. An IPv6 client can choose the last 64 bits of
-/// its address freely.
-fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) if !address.is_loopback() => {
-            Ipv6Addr::from(u128::from(address) >> 64 << 64).into()
-        }
-        address => address,
     }
 }
 

@@ -13,12 +13,15 @@ use tonic::{Request, Response, Status, Streaming};
 use super::converse::StreamedRequest;
 use super::execute::timeout_of;
 use super::memory::Sent;
-use super::{ANSWER_BYTES_FREE, ClientService, Replies, client};
+use super::{ANSWER_BYTES_FREE, ClientService, Replies, client, status};
 use crate::proto::client::calls_server::Calls;
 use crate::proto::client::{CallRequest, CallResponse};
 use crate::session::credentials::CheckedClient;
 use crate::session::trace::Trace;
-use crate::session::{Audit, Call, Consistency, HttpReply, SentKey, Sessions, StatementContext};
+use crate::session::{
+    Audit, Call, Consistency, HttpReply, SentKey, Sessions, StatementContext,
+    VISITOR_BODY_BYTES_MAX, Visit,
+};
 use crate::types::EventPosition;
 
 /// Maximum length of the name of a call, in bytes. The audit log has the name.
@@ -29,6 +32,11 @@ impl Calls for ClientService {
     async fn call(&self, request: Request<CallRequest>) -> Result<Response<CallResponse>, Status> {
         let (client, sessions) = (client(&request)?, self.services.sessions());
         let user = client.login.caller.id;
+        let visit = request.extensions().get::<Arc<Visit>>().cloned();
+        if let Some(visit) = &visit {
+            count_message(visit, request.get_ref()).await.map_err(|failure| status(&failure))?;
+        }
+
         let (response, bytes) = request.into_inner().answer(sessions, Ok(client)).await;
         let mut response = Response::new(response);
         if bytes > ANSWER_BYTES_FREE {
@@ -81,6 +89,15 @@ impl StreamedRequest for CallRequest {
         let bytes = json.len();
         (CallResponse { id: self.id, status: status.into(), json, position }, bytes)
     }
+}
+
+/// Holds the message of a visitor to the limits that a body has over HTTP.
+async fn count_message(visit: &Visit, request: &CallRequest) -> Result<(), Failure> {
+    if request.json.len() > VISITOR_BODY_BYTES_MAX {
+        let message = format!("a call without a login has at most {VISITOR_BODY_BYTES_MAX} bytes");
+        return Err(Failure::of(errors::TOO_LARGE, message));
+    }
+    visit.count_body(&request.call, &request.json).await
 }
 
 /// Returns the call that a request names.

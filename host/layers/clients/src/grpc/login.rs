@@ -3,9 +3,11 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use tokio::time::timeout;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::request::Parts;
@@ -17,10 +19,15 @@ use super::memory::count_request;
 use super::status;
 use crate::config::Proxies;
 use crate::incoming::Caller;
-use crate::session::FrontendServices;
-use crate::session::credentials::{self, CheckedClient};
+use crate::session::credentials::{self, CheckedClient, Peer};
 use crate::session::front::forwarded;
 use crate::session::trace::{Protocol, TimedStage, Trace};
+use crate::session::{ActiveModule, FrontendServices, Visit, visitor_login};
+
+/// The only call that a visitor can make. A stream would keep a session without an end.
+const VISITORS_PATH: &str = "/quorate.v1.Calls/Call";
+/// The time for which such a call can keep its place, whatever its client sends or asks for.
+const VISIT_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Passes calls on to two kinds of services. The main one only gets the calls of trusted clients
 /// that could log in. It finds the client among the extensions of each request. All other calls
@@ -86,10 +93,19 @@ where
         let id = trace.id.clone();
         let call = async move {
             let mut response = match admit(&*services, &head).await {
-                Ok(client) => {
+                Ok((client, visit)) => {
                     let user = services.sessions().memory_of(client.login.caller.id);
                     head.extensions.insert(client);
-                    main.call(count_request(Request::from_parts(head, body), user)).await?
+                    let mut request = count_request(Request::from_parts(head, body), user);
+                    match visit {
+                        None => main.call(request).await?,
+                        Some(visit) => {
+                            request.extensions_mut().insert(Arc::new(visit));
+                            let answered = timeout(VISIT_TIME_MAX, main.call(request)).await;
+                            let late = Status::deadline_exceeded("the call has taken too long");
+                            answered.unwrap_or_else(|_| Ok(late.into_http()))?
+                        }
+                    }
                 }
                 Err(refusal) => refusal.into_http(),
             };
@@ -112,18 +128,37 @@ fn operation(path: &str) -> &'static str {
     }
 }
 
-/// Returns the client of a call, or refuses it.
+/// Returns the client of a call, with its place if it is a visitor, or refuses it.
 async fn admit(
     services: &dyn FrontendServices,
     head: &Parts,
-) -> Result<Arc<CheckedClient>, Status> {
+) -> Result<(Arc<CheckedClient>, Option<Visit>), Status> {
     let _stage = TimedStage::Login.enter();
     let caller = head.extensions.get::<Caller>();
     let caller = caller.ok_or_else(|| Status::internal("the address of the client is unknown"))?;
     let address = caller.address.ip().to_canonical();
-    if let Some(reason) = services.sessions().refusal(address) {
+    let sessions = services.sessions();
+    if let Some(reason) = sessions.refusal(address) {
         return Err(Status::unauthenticated(reason));
     }
-    let client = credentials::checked_client(services.sessions(), caller, &head.headers).await;
-    client.map_err(|failure| status(&failure))
+
+    // Only the message names the module, so the public calls of any module let a visitor in.
+    let peer = Peer::new(caller.address, caller.certificate.as_ref());
+    let is_public = |it: &ActiveModule| it.api.as_ref().is_some_and(|api| api.has_public_calls());
+    let may_visit = || {
+        head.uri.path() == VISITORS_PATH
+            && credentials::is_visitor(sessions, &peer, &head.headers)
+            && sessions.backend().active_modules(&visitor_login().caller).iter().any(is_public)
+    };
+    if !may_visit() {
+        match credentials::checked_client(sessions, caller, &head.headers).await {
+            // Before a refusal the frontend catches up, and may have applied a swap.
+            Err(_) if may_visit() => {}
+            client => return Ok((client.map_err(|failure| status(&failure))?, None)),
+        }
+    }
+
+    let limits = services.config().visitor_limits();
+    let visit = sessions.visit(address, limits).await.map_err(|failure| status(&failure))?;
+    Ok((Arc::new(CheckedClient { peer, login: visitor_login() }), Some(visit)))
 }

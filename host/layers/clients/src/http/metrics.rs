@@ -78,7 +78,7 @@ async fn all(services: &Arc<dyn FrontendServices>) -> String {
         is_open: sessions.logins().accounts().is_open(),
         audit_dropped: sessions.audit().dropped(),
     };
-    facts.render() + &from_disk.unwrap_or_default()
+    facts.render() + &sessions.visitors.metrics() + &from_disk.unwrap_or_default()
 }
 
 /// Returns the metrics of a frontend that still starts.

@@ -14,6 +14,7 @@ use super::identity::Identity;
 use super::live::Follower;
 use super::running::Running;
 use super::{FrontendServices, Session};
+use crate::state_machine::privileges::CallMarks;
 use crate::types::{EventPosition, ModuleDigest};
 
 /// The path of a batch, within a service. No call can have this name.
@@ -30,8 +31,17 @@ pub struct Application {
     pub version: String,
     /// The calls, types and live topics that the module offers.
     pub api: Arc<Api>,
-    /// True if the caller has `USE MODULE`. Without it, only a guarded module admits the caller.
+    /// True if the caller has `USE MODULE`.
     pub has_grant: bool,
+    /// The error for all but calls, if the caller is admitted only by the marks of some calls.
+    pub refusal: Option<Failure>,
+}
+
+impl Application {
+    /// Checks that the caller may follow events.
+    pub(super) fn check_events(&self) -> Result<(), Failure> {
+        self.refusal.clone().map_or(Ok(()), Err)
+    }
 }
 
 /// An active module, as one caller sees it.
@@ -133,6 +143,24 @@ impl Session {
         Ok(backend.application(self.identity.caller(), self.module()).unwrap_or(None))
     }
 
+    /// Leaves a caller who may only make some calls these calls, and the types that they have.
+    pub(crate) fn visible_part(&self, application: Application) -> Application {
+        if application.refusal.is_none() {
+            return application;
+        }
+        let (accounts, caller) = (self.sessions.logins().accounts(), self.identity.caller());
+        let marks = CallMarks { module: &application.name, api: &application.api };
+        let mut api = Api::clone(marks.api);
+        api.calls.retain(|call| marks.check(&accounts, caller, &call.name).is_ok());
+
+        let arguments = api.calls.iter().flat_map(|call| &call.arguments).map(|it| &it.shape);
+        let used = types_in(marks.api, arguments.chain(api.calls.iter().map(|it| &it.result)));
+        api.types.retain(|named| used.contains(named.name.as_str()));
+        api.topics.clear();
+        api.doc.clear();
+        Application { api: Arc::new(api), ..application }
+    }
+
     /// Records a request to a route of the host in the audit log.
     pub(crate) fn audit_route(
         &self,
@@ -141,7 +169,9 @@ impl Session {
         error: Option<&Failure>,
     ) {
         let (statement, error) = (&statement_of(request), error.map_or(0, |it| it.code));
-        self.audit(&Ended { began, error, rows: 0, is_query: false, statement });
+        if self.sessions.visitors.is_audited(self.identity.caller().id) {
+            self.audit(&Ended { began, error, rows: 0, is_query: false, statement });
+        }
     }
 
     /// Begins to follow the events that a request asks for. The follower takes the user along and
@@ -154,6 +184,7 @@ impl Session {
         began: Instant,
     ) -> Result<Follower, Failure> {
         let begun = async {
+            application.check_events()?;
             let (topics, after) = wishes(request)?;
             Follower::check_topics(&application, &topics)?;
             let user = self.identity.caller().id;

@@ -1,8 +1,8 @@
 //! Logins of clients that send their credentials with each request, over HTTP and gRPC.
 //!
 //! A client sends user and password (`Basic`) or a token (`Bearer`) in the header `Authorization`.
-//! Without this header, it is the user that its TLS certificate names. A client with neither can
-//! only be `root`, as long as `root` has no password.
+//! Without this header, it is the user that its TLS certificate names. A client with neither is
+//! `root` as long as `root` has no password. After that, it can only be a visitor.
 
 #[cfg(test)]
 pub(crate) mod fixture;
@@ -17,6 +17,7 @@ use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 pub(crate) use last::{CheckedClient, checked_client};
+use quorate_wire::roles::VISITOR;
 use quorate_wire::{Failure, errors};
 
 use crate::access::{Login, Logins, is_external_name, resembles_jwt};
@@ -152,10 +153,20 @@ pub(crate) async fn authenticate(
     let (user, login) = match (Credentials::of(headers), &peer.certificate) {
         (Ok(Some(credentials)), _) => return credentials.authenticate(sessions, peer).await,
         (Ok(None), Some(user)) => (&**user, logins.with_certificate(user, address).await),
-        (Ok(None), None) => ("", logins.anonymous(address).await),
+        (Ok(None), None) => match logins.anonymous(address).await {
+            Err(refusal) if !sessions.visitors.is_audited(VISITOR) => return Err(refusal),
+            login => ("", login),
+        },
         (Err(failure), _) => ("", Err(failure)),
     };
     login.inspect_err(|failure| sessions.audit().login(address, user, Err(failure)))
+}
+
+/// Returns whether a request can only be that of a visitor. Wrong credentials never make one.
+pub(crate) fn is_visitor(sessions: &Sessions, peer: &Peer, headers: &HeaderMap) -> bool {
+    !headers.contains_key(AUTHORIZATION)
+        && peer.certificate.is_none()
+        && !sessions.logins().accounts().is_open()
 }
 
 /// Adds the ways to log in to an answer with status 401.

@@ -13,6 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, FusedFuture};
 use parking_lot::Mutex;
 use quorate_wire::api::failure_json;
+use quorate_wire::roles::VISITOR;
 use quorate_wire::{Body, BodyPart, Failure, Header, HttpAnswer, HttpRequest, Reply, errors};
 
 use self::shared::SHARED_PATH;
@@ -22,6 +23,7 @@ use crate::session::execute::Ended;
 use crate::session::running::{Effect, Running};
 use crate::session::{
     Answer, AuditEvent, Call, Consistency, Request, Session, Sessions, Statement, StatementContext,
+    visitor_login,
 };
 use crate::types::CallOrder;
 
@@ -36,6 +38,8 @@ const UNAUTHORIZED: u16 = 401;
 const FORBIDDEN: u16 = 403;
 /// The status if the path names a module that is not active.
 const NOT_FOUND: u16 = 404;
+/// The status if a visitor has reached a limit.
+const TOO_MANY_REQUESTS: u16 = 429;
 /// The status if no module can answer and nothing was changed. Clients repeat the request later.
 const UNAVAILABLE: u16 = 503;
 /// The status if no module can answer and the request may have taken effect.
@@ -115,6 +119,12 @@ impl HttpReply {
         Self { status, headers: vec![header], body: vec![format!("{text}\n").into()] }
     }
 
+    /// Returns the answer to a visitor who has reached a limit. It takes no work of a module.
+    pub(crate) fn too_many_requests(failure: &Failure) -> Self {
+        let answer = HttpAnswer::json(TOO_MANY_REQUESTS, failure_json(failure));
+        Self::new(answer.with_header("retry-after", "1"), Vec::new())
+    }
+
     fn set_header(&mut self, name: &str, value: &str) {
         self.headers.retain(|header| !header.name.eq_ignore_ascii_case(name));
         self.headers.push(Header { name: name.to_owned(), value: value.to_owned() });
@@ -155,10 +165,15 @@ impl Session {
         let answered = self.ask_module(request, statement, &mut receipt).await;
         self.sessions.note(began, answered.is_err());
         let ended = Ended { began, error: 0, rows: 0, is_query: false, statement };
-        self.sessions.audit_answer(&answered, || self.audit_event(&ended));
+        let user = self.identity.caller().id;
+        self.sessions.audit_answer(user, &answered, || self.audit_event(&ended));
         let verdict = receipt.verdict_on(&answered);
         let reply = match answered {
             Ok((reply, _)) => reply,
+            Err(failure) if user == VISITOR && errors::BUSY.is(&failure) => {
+                self.sessions.visitors.note_full_share();
+                HttpReply::too_many_requests(&failure)
+            }
             Err(failure) => self.sessions.http_failure(path, failure).await,
         };
         reply.judged(path, verdict)
@@ -314,6 +329,12 @@ fn repeatable(failure: Failure) -> Failure {
 }
 
 impl Sessions {
+    /// Returns whether a path leads to a module with public calls.
+    pub(crate) fn has_public_calls(&self, path: &str) -> bool {
+        let (visitor, module) = (visitor_login().caller, named(path).map(|(name, _)| name));
+        matches!(self.backend().application(&visitor, module), Ok(Some(_)))
+    }
+
     /// Lets a module answer a call outside of a session, and records the call in the audit log.
     /// `call` is an error if the client has sent no valid one. `event` names client and call.
     pub(crate) async fn execute_call(
@@ -322,18 +343,19 @@ impl Sessions {
         call: Result<Call, Failure>,
         event: impl FnOnce() -> AuditEvent,
     ) -> Result<HttpReply, Failure> {
+        let user = context.caller.id;
         let answer = match call {
             Ok(call) => self.backend().execute(context, Statement::Module(call.into())).await,
             Err(failure) => Err(failure),
         };
         let answered = answer.and_then(|answer| http_reply(answer, Effect::Possible));
-        self.audit_answer(&answered, event);
+        self.audit_answer(user, &answered, event);
         answered.map(|(reply, _)| reply)
     }
 
     /// Adds the end of a request to its event, and records that in the audit log.
-    fn audit_answer(&self, answered: &Answered, event: impl FnOnce() -> AuditEvent) {
-        if !self.audit().is_on() {
+    fn audit_answer(&self, user: u64, answered: &Answered, event: impl FnOnce() -> AuditEvent) {
+        if !self.audit().is_on() || !self.visitors.is_audited(user) {
             return;
         }
         let (error, lsn) = match answered {

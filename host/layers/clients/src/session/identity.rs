@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPrivilege};
-use quorate_wire::roles::actor_mark;
+use quorate_wire::roles::{VISITOR, actor_mark};
 use quorate_wire::{Failure, codec, errors};
 
 use crate::access::{Login, Logins};
@@ -92,6 +92,10 @@ impl Identity {
     pub fn refresh(&mut self, accounts: &Arc<Accounts>) -> Result<(), Failure> {
         let Some(login) = &self.login else { return Err(denied("Access denied: log in first")) };
         login.check(accounts)?;
+        // A visitor has no account in which anything could change.
+        if self.user == VISITOR {
+            return Ok(());
+        }
         let is_anonymous = login.caller.is_anonymous;
         if self.accounts.as_ref().is_some_and(|known| Arc::ptr_eq(known, accounts)) {
             return Ok(());

@@ -144,6 +144,7 @@ impl Follower {
         self.identity.confirm(self.sessions.logins())?;
         match self.sessions.backend().application(self.identity.caller(), Some(&self.module))? {
             Some(application) => {
+                application.check_events()?;
                 Self::check_topics(&application, &self.topics).map(|()| application)
             }
             None => {

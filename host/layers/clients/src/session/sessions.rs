@@ -23,6 +23,7 @@ use crate::session::http::HttpTally;
 use crate::session::tally::{Counted, Tally};
 use crate::session::trace::{QueryId, RequestTally, Trace};
 use crate::session::variables::{self, Values};
+use crate::session::visitors::Visitors;
 use crate::session::{Audit, Backend, Session, signed};
 use crate::types::{Caller, ConnectionId, Generation};
 
@@ -92,7 +93,7 @@ pub struct Sessions {
     backend: Arc<dyn Backend>,
     logins: Arc<Logins>,
     settings: Settings,
-    sessions_max: AtomicUsize,
+    pub(super) sessions_max: AtomicUsize,
     replicated: ReplicatedSettings,
     globals: Mutex<Globals>,
     entries: Mutex<Entries>,
@@ -106,6 +107,7 @@ pub struct Sessions {
     pub(super) user_memory: PerUser<Memory>,
     /// The webhooks under way. They have no sessions.
     pub(crate) webhooks: Places,
+    pub(crate) visitors: Arc<Visitors>,
     draining: AtomicBool,
     last_steps: CancellationToken,
     started: Instant,
@@ -140,6 +142,7 @@ impl Sessions {
             watch_streams: super::watch::OpenStreams::default(),
             user_memory: PerUser::default(),
             webhooks: Places::default(),
+            visitors: Visitors::new(),
             draining: AtomicBool::new(false),
             last_steps: CancellationToken::new(),
             started: Instant::now(),

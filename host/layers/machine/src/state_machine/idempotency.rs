@@ -382,6 +382,17 @@ mod tests {
     }
 
     #[test]
+    fn a_visitor_moves_the_horizon_of_all_visitors_only_into_the_past() {
+        use quorate_wire::roles::VISITOR;
+        let (mut keys, day) = (Keys::default(), AGE_US / 1_000_000);
+        keys.send(VISITOR, "quorate-0-honest", 0);
+        keys.send(VISITOR, "quorate-99999999999-early", 0);
+        keys.send(3, "forgets both", AGE_US);
+        assert_eq!(keys.send(VISITOR, "quorate-0-honest", AGE_US), "repeats");
+        assert_eq!(keys.send(VISITOR, &format!("quorate-{day}-other"), AGE_US), "runs");
+    }
+
+    #[test]
     fn a_user_without_room_loses_its_oldest_key_but_no_young_one_and_none_of_others() {
         let mut keys = Keys::default();
         keys.send(2, "other", 0);

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use quorate_wire::roles::VISITOR;
 
 pub use self::company::ContestedWork;
 pub use self::trial::Tried;
@@ -36,6 +37,8 @@ pub enum WorkKind {
     Command,
     /// Jobs.
     Job,
+    /// Commands of visitors, which do not count among those of other clients.
+    VisitorCommand,
 }
 
 /// The work for one kind of calls of a module.
@@ -50,7 +53,7 @@ pub struct Spent {
 /// The work by the names of modules, and by users. Clones share it.
 #[derive(Clone, Default)]
 pub struct Work {
-    modules: Arc<Mutex<BTreeMap<String, [Spent; 2]>>>,
+    modules: Arc<Mutex<BTreeMap<String, [Spent; 3]>>>,
     users: UserWork,
     contested: ContestedWork,
 }
@@ -107,6 +110,11 @@ impl Work {
         time_us: u64,
         cost: CommandCost,
     ) {
+        // Visitors give nobody company, or they would hold users and modules to their quotas.
+        if user == VISITOR {
+            let place = place.unwrap_or_default();
+            return self.add(place, WorkKind::VisitorCommand, cost.work(), cost.calls.max(1));
+        }
         self.contested.note(place, time_us, cost.work());
         match place {
             Some(module) => self.add(module, WorkKind::Command, cost.work(), cost.calls.max(1)),
@@ -134,6 +142,11 @@ impl Machine {
     /// Returns the work that this process has done for a module, whichever frontend proposed it.
     pub fn spent(&self, module: &str, kind: WorkKind) -> Spent {
         self.shared.modules.work.spent(module, kind)
+    }
+
+    /// Returns the work for the commands of visitors. `place` is `None` for the default module.
+    pub fn spent_on_visitors(&self, place: Option<&str>) -> Spent {
+        self.spent(place.unwrap_or_default(), WorkKind::VisitorCommand)
     }
 
     /// Returns the work that modules have caused while other modules had commands too.

@@ -1,5 +1,6 @@
 //! Writes the description of a module as JSON. `host/console/web/core/offer.js` has its types.
 
+use quorate_wire::access::Access;
 use quorate_wire::api::{Call, Field, NamedType, Shape, TypeKind};
 use quorate_wire::{Api, ColumnType, Description, Relation, RelationColumn, StatementKind};
 use serde_json::{Value, json};
@@ -19,7 +20,7 @@ pub(super) fn of_module(module: &ActiveModule) -> Value {
         "is_beside": module.is_beside,
         "doc": api.doc,
         "tables": relations.iter().map(|relation| table(relation, api)).collect::<Value>(),
-        "calls": api.calls.iter().map(call).collect::<Value>(),
+        "calls": api.calls.iter().map(|it| call(it, api)).collect::<Value>(),
         "types": api.types.iter().map(named_type).collect::<Value>(),
         "statements": statements.iter().map(statement).collect::<Value>(),
     })
@@ -45,11 +46,16 @@ fn table(Relation { name, columns }: &Relation, api: &Api) -> Value {
     })
 }
 
-fn call(call: &Call) -> Value {
+fn call(call: &Call, api: &Api) -> Value {
+    let access = api.access.get(&call.name).map(|access| match access {
+        Access::Public => json!("public"),
+        Access::Role(role) => json!({ "role": role }),
+    });
     json!({
         "name": call.name,
         "doc": call.doc,
         "is_command": call.is_command,
+        "access": access,
         "arguments": fields(&call.arguments),
         "result": shape(&call.result),
     })

@@ -173,7 +173,8 @@ impl Session {
         let answer = self.sessions.backend().execute(context, Statement::Module(call)).await;
         let answered = answer.and_then(|answer| http_reply(answer, Effect::Possible));
         let ended = Ended { began, error: 0, rows: 0, is_query: false, statement: &statement };
-        self.sessions.audit_answer(&answered, || self.audit_event(&ended));
+        let user = self.identity.caller().id;
+        self.sessions.audit_answer(user, &answered, || self.audit_event(&ended));
         let verdict = receipt.verdict_on(&answered);
         match answered {
             Ok((reply, _)) => (reply, verdict),

@@ -69,6 +69,7 @@ async fn own_reply(
     let (headers, body, events) = match route {
         HostRoute::OpenApi => {
             session.audit_route(request, began, None);
+            let application = session.visible_part(application);
             of_json(openapi::document(&application, &services.config()).to_string())
         }
         HostRoute::Events => {

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use quorate_wire::Api;
+use quorate_wire::access::Access;
 use quorate_wire::api::{Call, EXACT_MAX, Field, NamedType, Shape, TypeKind};
 use serde_json::{Map, Value, json};
 
@@ -20,15 +21,12 @@ const CLOSED: &str = ".InRequest";
 const SCHEMAS: &str = "#/components/schemas/";
 
 pub(super) fn document(
-    Application { name, version, api, .. }: &Application,
+    Application { name, version, api, refusal, .. }: &Application,
     config: &Config,
 ) -> Value {
-    let mut paths = json!({ "/events": { "get": events(&api.topics) } });
-    for call in &api.calls {
-        paths[format!("/{}", call.name)]["post"] = operation(call, api.has_idempotency_keys);
-    }
-    if api.has_idempotency_keys && api.calls.iter().any(|call| call.is_command) {
-        paths[BATCH_PATH]["post"] = batch(&api.calls);
+    let mut paths = call_paths(api);
+    if refusal.is_none() {
+        paths["/events"]["get"] = events(&api.topics);
     }
     let mut schemas = json!({
         "QuorateError": {
@@ -90,6 +88,35 @@ pub(super) fn document(
             },
         },
     })
+}
+
+/// Returns the paths of the calls, and that of batches.
+fn call_paths(api: &Api) -> Value {
+    let (mut paths, mut has_public_command) = (json!({}), false);
+    for call in &api.calls {
+        let mut described = operation(call, api.has_idempotency_keys);
+        if let Some(access) = api.access.get(&call.name) {
+            described["security"] = security(access);
+            has_public_command |= call.is_command && *access == Access::Public;
+        }
+        paths[format!("/{}", call.name)]["post"] = described;
+    }
+
+    if api.has_idempotency_keys && api.calls.iter().any(|call| call.is_command) {
+        paths[BATCH_PATH]["post"] = batch(&api.calls);
+        if has_public_command {
+            paths[BATCH_PATH]["post"]["security"] = security(&Access::Public);
+        }
+    }
+    paths
+}
+
+/// Returns the logins that a marked call accepts. The empty object stands for none.
+fn security(access: &Access) -> Value {
+    match access {
+        Access::Public => json!([{}, { "token": [] }, { "password": [] }]),
+        Access::Role(role) => json!([{ "token": [role] }, { "password": [role] }]),
+    }
 }
 
 fn key_parameter() -> Value {

@@ -8,10 +8,12 @@
 //! The budget protects other modules, so it holds only while they have commands too. A module that
 //! is alone may use the whole cluster, but only with little work in flight.
 //!
-//! Each user of the default module has such a share, too: see `users`.
+//! Each user of the default module has such a share, too: see `users`. So have the `visitors` of
+//! each module together.
 
 mod budget;
 mod users;
+mod visitors;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,6 +56,8 @@ pub(in crate::cluster) struct Shares {
     modules: Mutex<BTreeMap<String, Arc<Share>>>,
     /// By the ids of users.
     users: Mutex<BTreeMap<u64, Arc<UserShare>>>,
+    /// By the names of the modules that have had a command of a visitor.
+    visitors: Mutex<BTreeMap<String, Arc<Share>>>,
 }
 
 struct Share {

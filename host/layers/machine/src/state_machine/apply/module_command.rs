@@ -8,7 +8,7 @@ use super::{Run, jobs};
 use crate::faults::meet_poison;
 use crate::state_machine::command_indexes::AnsweredCommand;
 use crate::state_machine::position::Author;
-use crate::state_machine::privileges::check_active;
+use crate::state_machine::privileges::{CallMarks, check_active};
 use crate::state_machine::traps::TrapSite;
 use crate::state_machine::work::{self, CommandCost};
 use crate::types::{CallBatch, ModuleDigest, Outcome, Rejection};
@@ -30,7 +30,12 @@ impl Run<'_> {
         let Some(active) = self.registry.find_active(digest) else {
             return rejected(Rejection::ModuleChanged);
         };
-        if let Err(refusal) = check_active(&self.registry.accounts, &context.caller, active) {
+        let (accounts, caller) = (&self.registry.accounts, &context.caller);
+        let allowed = match CallMarks::of(&active.module) {
+            Some(marks) => marks.check_command(accounts, caller, (payload, batch)),
+            None => check_active(accounts, caller, active),
+        };
+        if let Err(refusal) = allowed {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
         meet_poison(context.lsn.0, payload).map_err(Fault)?;

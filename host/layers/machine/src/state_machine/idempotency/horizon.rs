@@ -5,14 +5,15 @@
 //! that the state has forgotten. An unknown key that is not later than the horizon may be one of
 //! them, and is refused.
 //!
-//! No date is compared with the cluster's time, so no wrong clock lets a command run twice. A
-//! client whose clock lies behind the horizon learns the horizon from the refusal, and dates its
+//! No user's date is compared with the cluster's time, so no wrong clock lets a command run twice.
+//! A client whose clock lies behind the horizon learns the horizon from the refusal, and dates its
 //! next keys later. Each user has a horizon of its own, so that no other user can move it.
 //!
 //! All of this belongs to level 10. Below that level no row exists.
 
 use bytes::Bytes;
 use quorate_wire::Codec;
+use quorate_wire::roles::VISITOR;
 
 use super::{HORIZONS, KeptAnswers, Layout};
 use crate::state_machine::rows;
@@ -23,6 +24,9 @@ use crate::wasm::Overlay;
 const DATED_PREFIX: &str = "quorate-";
 /// Maximum number of digits of a date, so that each client can calculate with a horizon.
 const DATE_DIGITS_MAX: usize = 12;
+/// The least age of the horizon that all visitors share, in seconds. A client uses a date for an
+/// hour, so no visitor can move the horizon over the keys that others make.
+const VISITOR_HORIZON_AGE_MIN: u64 = 2 * 3600;
 
 /// Returns the date of a key, or of the client in a numbered key, in seconds since 1970.
 pub(super) fn date_of(key: &str) -> Option<u64> {
@@ -58,6 +62,8 @@ impl KeptAnswers<'_> {
     pub(super) fn raise_horizon(&mut self, user: u64, key: &str) -> Result<(), ViewError> {
         if self.level.has(Feature::KeyHorizons)
             && let Some(date) = date_of(key)
+            && (user != VISITOR
+                || date + VISITOR_HORIZON_AGE_MIN <= self.context.time_us / 1_000_000)
             && self.layout.horizon_over(self.overlay, user, key)?.is_none()
         {
             self.overlay.put(self.layout.horizon(user), date.pack().into());

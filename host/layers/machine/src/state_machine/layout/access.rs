@@ -1,6 +1,8 @@
 //! Finds the ways in which a version lets more users in than the last one. The findings decide
 //! whether an activation needs the token, so they belong to level 10.
 
+use quorate_wire::Api;
+use quorate_wire::access::Access;
 use quorate_wire::api::StoredTable;
 use quorate_wire::layout::Fingerprint;
 
@@ -15,11 +17,42 @@ pub(super) fn widenings(last: &Installed, next: &Installed, record: &Record) -> 
         found.push("the module is guarded now, so users without USE MODULE can call it".to_owned());
     }
 
+    if let (Some(old), Some(new)) = (&last.api, &next.api) {
+        let guarded = (last.description.guarded, next.description.guarded);
+        for call in new.calls.iter().filter(|call| old.call(&call.name).is_some()) {
+            let what = widening_of_call(old, new, guarded, &call.name);
+            found.extend(what.map(|what| format!("call {}: {what}", call.name)));
+        }
+    }
     for table in shown_tables(next) {
         let what = widening(last, next, table, record);
         found.extend(what.map(|what| format!("table {}: {what}", table.name)));
     }
     found.into_iter().map(|text| RowChange::new(Weight::Widened, text)).collect()
+}
+
+/// Compares the marks of a call that both versions have.
+fn widening_of_call(
+    old: &Api,
+    new: &Api,
+    (was_guarded, is_guarded): (bool, bool),
+    call: &str,
+) -> Option<String> {
+    let was_open = was_guarded && old.access.is_empty();
+    let lifts_marks = is_guarded && new.access.is_empty() && !old.access.is_empty();
+
+    match (old.access.get(call), new.access.get(call)) {
+        (Some(Access::Public), _) => None,
+        (_, Some(Access::Public)) => Some("it is public now, and needs no login".to_owned()),
+        (Some(before @ Access::Role(role)), after) if after != Some(before) => {
+            Some(format!("it no longer needs the role '{role}'"))
+        }
+        (None, Some(Access::Role(role))) if !was_open => {
+            Some(format!("the role '{role}' can make it without USE MODULE"))
+        }
+        (None, None) if lifts_marks => Some("it no longer needs USE MODULE".to_owned()),
+        _ => None,
+    }
 }
 
 fn widening(
@@ -56,4 +89,41 @@ fn shown_tables(version: &Installed) -> impl Iterator<Item = &StoredTable> {
 
 fn visibility(version: &Installed, table: &StoredTable) -> Option<Fingerprint> {
     version.api.as_ref()?.visible_tables.get(&table.name).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn marked(mark: Option<&str>) -> Api {
+        let access = mark.map(|name| match name {
+            "anyone" => Access::Public,
+            role => Access::Role(role.to_owned()),
+        });
+        let mut api = Api::default();
+        api.access.extend(access.map(|access| ("sell".to_owned(), access)));
+        api
+    }
+
+    #[test]
+    fn each_change_of_a_mark_that_admits_further_callers_is_a_widening() {
+        let marks = [None, Some("clerks"), Some("owners"), Some("anyone")];
+        let widens = |old, new| {
+            widening_of_call(&marked(old), &marked(new), (false, false), "sell").is_some()
+        };
+        let expected = [
+            [false, true, true, true],
+            [true, false, true, true],
+            [true, true, false, true],
+            [false; 4],
+        ];
+        assert_eq!(marks.map(|old| marks.map(|new| widens(old, new))), expected);
+    }
+
+    #[test]
+    fn a_guarded_service_that_loses_its_last_mark_opens_its_other_calls() {
+        let (with, without) = (marked(Some("clerks")), marked(None));
+        assert!(widening_of_call(&with, &without, (true, true), "other").is_some());
+        assert_eq!(widening_of_call(&without, &with, (true, true), "sell"), None);
+    }
 }

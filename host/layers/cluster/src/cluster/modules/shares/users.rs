@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use quorate_wire::roles::ROOT_ROLE;
+use quorate_wire::roles::{ROOT_ROLE, VISITOR};
 use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, timeout_at};
 
@@ -45,9 +45,10 @@ pub struct UserShare {
 }
 
 impl Cluster {
-    /// Returns the share of a caller. The host and the role `root` need none.
+    /// Returns the share of a caller. The host and the role `root` need none, and visitors have
+    /// another kind.
     pub fn user_share(&self, caller: &Caller) -> Option<Arc<UserShare>> {
-        if caller.id == Caller::HOST.id || caller.roles.contains(&ROOT_ROLE) {
+        if [Caller::HOST.id, VISITOR].contains(&caller.id) || caller.roles.contains(&ROOT_ROLE) {
             return None;
         }
         let mut users = self.inner.shares.users.lock();
