@@ -95,12 +95,14 @@ class Python(Client):
 
 
 class Http(Client):
-    def __init__(self, stack: ExitStack, port: int) -> None:
+    def __init__(self, stack: ExitStack, port: int, token: str = "") -> None:
+        self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self.connection = HTTPConnection("127.0.0.1", port, timeout=STEP_SECONDS_MAX)
         stack.callback(self.connection.close)
 
     def call(self, name: str, arguments: Arguments) -> Any:
-        self.connection.request("POST", f"/modules/width/{name}", json.dumps(arguments).encode())
+        body = json.dumps(arguments).encode()
+        self.connection.request("POST", f"/modules/width/{name}", body, self.headers)
         response = self.connection.getresponse()
         return decoded(response.status, response.read())
 

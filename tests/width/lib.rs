@@ -100,7 +100,13 @@ mod width {
         Ok(id)
     }
 
-    #[query]
+    /// Lets a visitor write a note, far from those of `put`.
+    #[command(public)]
+    fn sign(store: &mut dyn WriteStore, id: u16, note: String) {
+        NOTES.put(store, &(u32::MAX - u32::from(id)), &note);
+    }
+
+    #[query(public)]
     fn note(store: &dyn ReadStore, id: u32) -> Option<String> {
         NOTES.get(store, &id)
     }

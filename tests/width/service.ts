@@ -74,9 +74,13 @@ app.command("put", { args: { id: t.u32, note: t.string }, result: t.u32 }, ({ id
   return id;
 });
 
+app.command("sign", { access: "public", args: { id: t.u16, note: t.string } }, ({ id, note }) => {
+  notes.put(0xffff_ffff - id, note);
+});
+
 app.query(
   "note",
-  { args: { id: t.u32 }, result: t.option(t.string) },
+  { access: "public", args: { id: t.u32 }, result: t.option(t.string) },
   ({ id }) => notes.get(id) ?? null,
 );
 
