@@ -16,7 +16,7 @@ from urllib.request import urlopen
 
 from bench import Bench, Times, checked, seconds_of, steps
 from clients import Arguments, Client, Http
-from processes import run, running, until
+from processes import HERE, run, running, tool, until
 from servers import FRONTENDS
 from services import CONVERTED, INDEXED
 
@@ -380,3 +380,29 @@ def _(bench: Bench, via: str) -> Times:
             ranges: list[Arguments] = [{"low": 2**28 + at, "high": 2**29 + at} for at in step]
             Http(stack, bench.cluster.ports(0)["rest_port"]).hold("by_key", ranges)
         return bench.sample(write), alone
+
+
+# This row stays the last one, because the other clients have no password.
+@feature("command: a user's write beside a flood of visitors", "HTTP", peer="a lone write")
+def _(bench: Bench, _: str) -> Times:
+    cluster, port = bench.cluster, bench.cluster.ports(0)["rest_port"]
+    cluster.sql("CREATE USER writer")
+    cluster.sql("GRANT USE MODULE ON MODULE width TO writer")
+    [created] = cluster.sql("CREATE TOKEN FOR writer")
+    cluster.command("sql", "SET PASSWORD = PASSWORD('a long secret')")
+
+    with ExitStack() as stack:
+        client = Http(stack, port, str(created["Token"]))
+
+        def write() -> float:
+            [note] = bench.notes(1)
+            return checked(client.time("call", "put", note), note["id"])
+
+        alone = bench.sample(write)
+        flood = stack.enter_context(running(tool("node"), HERE / "visitors.js", port))
+        assert flood.stdout
+        flood.stdout.readline()
+        beside = bench.sample(write)
+        if flood.poll() is not None:
+            raise RuntimeError("the flood has ended; its messages above say why")
+        return beside, alone

@@ -1,5 +1,6 @@
 //! Describes what an activation would do, without carrying it out.
 
+use quorate_wire::access::Access;
 use quorate_wire::{Description, Failure, Rows};
 
 use super::listing::{Properties, frontend_name};
@@ -58,6 +59,12 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     add_changes(&mut rows, &plan);
     plan.new_receivers.iter().for_each(|name| rows.add("NewReceiver", name));
     plan.new_claims.iter().for_each(|name| rows.add("NewClaim", name));
+    for (call, access) in &plan.new_access {
+        match access {
+            Access::Public => rows.add("NewAccess", format!("{call}: public, without a login")),
+            Access::Role(role) => rows.add("NewAccess", format!("{call}: the role '{role}'")),
+        }
+    }
     plan.warnings.iter().for_each(|text| rows.add("Warning", text));
     add_facts(&mut rows, view, &plan, target);
     rows.add("ConvertsFirst", plan.converts_first);

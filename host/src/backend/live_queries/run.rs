@@ -120,10 +120,19 @@ impl Execution {
         let (active, answered) = match &self.query.kind {
             QueryKind::Call(call) => {
                 let request = Request::from(call.clone());
-                let resolved =
-                    ResolvedRequest::new(self.view.clone(), &self.caller, module, &request)?;
-                let answered = self.call(&resolved, &request, (&recorder, time_us), deadline);
-                (resolved.active, answered)
+                match ResolvedRequest::new(self.view.clone(), &self.caller, module, &request) {
+                    Ok(resolved) => {
+                        let answered =
+                            self.call(&resolved, &request, (&recorder, time_us), deadline);
+                        (resolved.active, answered)
+                    }
+                    // The streams of other callers may wait for this run, and must not end.
+                    Err(refusal) => {
+                        recorder.note_caller();
+                        recorder.note_accounts();
+                        (chosen(&self.view, &self.caller, module)?.clone(), Err(refusal.into()))
+                    }
+                }
             }
             QueryKind::Select { scope, sql } => {
                 let active = chosen(&self.view, &self.caller, module)?.clone();

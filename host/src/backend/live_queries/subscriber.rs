@@ -20,8 +20,9 @@ use super::{WatchedModule, patches};
 use crate::backend::choice::chosen;
 use crate::backend::interrupted;
 use crate::query::Memory;
-use crate::session::{Delivery, LiveQuery, LiveResults, Subscription};
+use crate::session::{Delivery, LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 use crate::state_machine::MachineView;
+use crate::state_machine::privileges::CallMarks;
 use crate::types::{Caller, EventPosition, Lsn};
 
 /// The pause after a run for each of its subscribers: more than it takes to send to one. So sending
@@ -125,7 +126,7 @@ impl Subscriber {
         self.rest().await;
 
         let mut seat = Seat { lane: Lane::Quick, turn: None };
-        let Plan { wanted, view, .. } = loop {
+        let Plan { caller, wanted, view, .. } = loop {
             let mut plan = self.plan(caller, queries, oldest, &mut seat).await?;
             if self.complete(&mut plan, &mut seat).await? {
                 break plan;
@@ -139,7 +140,10 @@ impl Subscriber {
         self.lsn = view.lsn();
         let runs = wanted.into_iter().filter_map(|wanted| Some((wanted.shared_key, wanted.run?)));
         let runs: Vec<_> = runs.collect();
-        let results: Vec<_> = runs.iter().map(|(_, run)| run.result.clone()).collect();
+        let visible = queries.iter().zip(&runs).map(|(query, (_, run))| {
+            self.refusal(&view, &caller, query).unwrap_or_else(|| run.result.clone())
+        });
+        let results: Vec<_> = visible.collect();
         let bases = runs.iter().map(|(key, _)| self.held.get(key).map(|run| run.result.clone()));
         let bases: Vec<_> = bases.collect();
         self.held = runs.into_iter().collect();
@@ -156,6 +160,21 @@ impl Subscriber {
         let is_burden =
             move || module.lacks_memory() && outdated.iter().any(|it| it.is_cancelled());
         Ok(LiveResults { position, results, is_burden: Arc::new(is_burden) })
+    }
+
+    /// Returns the result for a call whose mark does not admit the caller. The run cannot decide
+    /// that, because another caller may have begun it.
+    fn refusal(
+        &self,
+        view: &MachineView,
+        caller: &Caller,
+        query: &LiveQuery,
+    ) -> Option<LiveResult> {
+        let QueryKind::Call(call) = &query.kind else { return None };
+        let marks = CallMarks::of(&view.module(Some(&self.module.name))?.module)?;
+        let refusal = marks.check(view.accounts(), caller, call.name()).err()?;
+        let status = if errors::ACCESS_DENIED.is(&refusal) { 401 } else { 403 };
+        Some(LiveResult::of_failure(status, refusal))
     }
 
     /// Waits until the stream has a turn, or needs none. Only then does it take a view. So few

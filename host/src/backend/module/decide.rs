@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate_wire::roles::VISITOR;
 use quorate_wire::{Codec, Failure, HttpAnswer, Listing, Reply, errors};
 use tokio::time::Instant;
 
@@ -439,7 +440,9 @@ impl Services {
                 batch: None,
             })
         };
-        if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
+        // Visitors never evaluate on the threads that serve the sockets of users.
+        if context.caller.id != VISITOR
+            && size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX
             && !share.as_ref().is_some_and(|it| it.is_in_debt() || it.evaluates_too_much())
             && let Some(short) = evaluator.short()

@@ -28,7 +28,7 @@ pub(super) use builtin::{is_builtin, is_fixed};
 pub(super) use external::{has_same_provider, is_external};
 pub(super) use hosts::is_pattern;
 use quorate_sql::SystemPrivilege;
-use quorate_wire::roles::{actor, actor_mark};
+use quorate_wire::roles::{VISITOR, actor, actor_mark};
 use quorate_wire::{Failure, errors};
 
 use super::{keys, rows};
@@ -212,6 +212,9 @@ impl Accounts {
     fn held_roles<'a>(&self, caller: &'a Caller) -> Option<Cow<'a, [u64]>> {
         if caller.id == Caller::HOST.id {
             return Some(Cow::Borrowed(&caller.roles[..]));
+        }
+        if caller.id == VISITOR {
+            return Some(Cow::Owned(Vec::new()));
         }
         if caller.is_anonymous && !self.is_open() {
             return None;

@@ -1,5 +1,6 @@
 //! Tells before an activation what it would do to the rows, and whether it could be undone.
 
+use quorate_wire::access::Access;
 use quorate_wire::{Api, Description, Failure, errors};
 
 use super::MachineView;
@@ -42,6 +43,8 @@ pub struct Plan {
     pub new_receivers: Vec<String>,
     /// The same for the claims of tokens, which then enter the log.
     pub new_claims: Vec<String>,
+    /// The calls whose marks are new or have changed, with these marks.
+    pub new_access: Vec<(String, Access)>,
 }
 
 impl MachineView {
@@ -76,6 +79,9 @@ impl MachineView {
             .map(|api| api.map(Api::receivers).unwrap_or_default());
         let mut new_claims = target.api.as_ref().map(|api| api.claims.clone()).unwrap_or_default();
         new_claims.retain(|name| previous_api.is_none_or(|api| !api.claims.contains(name)));
+        let mut new_access = Vec::from_iter(target.api.iter().flat_map(|api| api.access.clone()));
+        new_access
+            .retain(|(call, mark)| previous_api.and_then(|api| api.access.get(call)) != Some(mark));
         Ok(Plan {
             from: active.map(|active| active.module.description().clone()),
             schema: registry.schemas.get(name).copied(),
@@ -90,6 +96,7 @@ impl MachineView {
             warnings: warnings(previous_api, target.api.as_deref()),
             new_receivers: needed.difference(&known).copied().map(str::to_owned).collect(),
             new_claims,
+            new_access,
             breaks,
             token,
             refusal,

@@ -13,7 +13,7 @@ use crate::state_machine::apply::jobs;
 use crate::state_machine::apply::observer::{CommandResult, Observer};
 use crate::state_machine::idempotency::was_turned_away;
 use crate::state_machine::position::seed;
-use crate::state_machine::privileges::check_module;
+use crate::state_machine::privileges::{CallMarks, check_module};
 use crate::state_machine::registry::Wait;
 use crate::types::abort::Abort;
 use crate::types::{
@@ -169,7 +169,12 @@ impl Shadow {
         (payload, batch): (&[u8], Option<&CallBatch>),
     ) -> Result<(Outcome, Vec<Event>), ShadowEnd> {
         let description = self.module.description();
-        if let Err(refusal) = check_module(&self.registry.accounts, &context.caller, description) {
+        let (accounts, caller) = (&self.registry.accounts, &context.caller);
+        let allowed = match CallMarks::of(&self.module) {
+            Some(marks) => marks.check_command(accounts, caller, (payload, batch)),
+            None => check_module(accounts, caller, description),
+        };
+        if let Err(refusal) = allowed {
             return Ok((Outcome::Refused(refusal), Vec::new()));
         }
 
