@@ -7,6 +7,7 @@ use crate::describe::Description;
 use crate::layout::{Fingerprint, Layout, queue_prefix};
 use crate::outbound::{HookDeclaration, OutboxDeclaration};
 use crate::pack::{DecodeError, Reader, Writer};
+use crate::schedule::ScheduleDeclaration;
 use crate::{Codec, Failure, codec, errors, versioned};
 
 /// The version byte of a packed description that an [`Api`] follows.
@@ -20,6 +21,8 @@ const WITH_OWN_PATHS: u8 = 5;
 const WITH_RECEIVERS: u8 = 6;
 /// The same for the access to calls and the names of claims, which precede the outboxes.
 const WITH_CALLERS: u8 = 7;
+/// The same for schedules, which precede the access.
+const WITH_SCHEDULES: u8 = 8;
 /// The maximum number of lists, maps and options around a type.
 const NESTING_MAX: usize = 32;
 
@@ -71,11 +74,17 @@ pub struct Api {
     pub access: BTreeMap<String, Access>,
     /// The names of the claims that the module gets of a caller's token. They need level 10.
     pub claims: Vec<String>,
+    /// The functions that run at the times of a cron expression. They need level 10.
+    pub schedules: Vec<ScheduleDeclaration>,
 }
 
 /// An interface has the lowest version that can hold it: release 0.4.0 reads 1, and 0.5.0 reads 2.
 impl Codec for Api {
     fn encode(&self, out: &mut Writer) {
+        if !self.schedules.is_empty() {
+            out.byte(WITH_SCHEDULES);
+            self.schedules.encode(out);
+        }
         if self.declares_callers() {
             out.byte(WITH_CALLERS);
             self.access.encode(out);
@@ -112,7 +121,11 @@ impl Codec for Api {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (access, claims, version) = match input.byte()? {
+        let (schedules, version) = match input.byte()? {
+            WITH_SCHEDULES => (Codec::decode(input)?, input.byte()?),
+            version => (Vec::new(), version),
+        };
+        let (access, claims, version) = match version {
             WITH_CALLERS => (Codec::decode(input)?, Codec::decode(input)?, input.byte()?),
             version => (BTreeMap::new(), Vec::new(), version),
         };
@@ -146,6 +159,7 @@ impl Codec for Api {
             hooks,
             access,
             claims,
+            schedules,
         })
     }
 }

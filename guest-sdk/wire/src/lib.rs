@@ -43,6 +43,7 @@ mod place;
 mod relation;
 mod reply;
 pub mod roles;
+pub mod schedule;
 pub mod store_url;
 mod value;
 

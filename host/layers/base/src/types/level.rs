@@ -132,6 +132,8 @@ pub enum Feature {
     Outboxes,
     /// Jobs that follow each other in an entry share an instance, and none overtakes another.
     JobSeries,
+    /// An activation adds and removes the jobs of schedules.
+    Schedules,
     /// One command replaces a frontend that has lost its log.
     Replacements,
     /// A deactivation may name its version, and another active version is a conflict.
@@ -172,6 +174,7 @@ impl Feature {
             | Self::Outboxes
             | Self::BoundedEntries
             | Self::JobSeries
+            | Self::Schedules
             | Self::Replacements
             | Self::VersionConflicts
             | Self::FuelBySize

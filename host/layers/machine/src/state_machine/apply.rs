@@ -31,6 +31,7 @@ mod outbox;
 mod permission;
 mod purge;
 mod room;
+mod schedules;
 mod settings;
 mod shadow;
 mod succession;

@@ -15,6 +15,8 @@ use crate::types::Level;
 const NAME_BYTES_MAX: usize = 64;
 /// The maximum number of names in one list: calls, topics, types, or the fields of a type.
 const NAMES_MAX: usize = 256;
+/// The maximum length of a schedule's expression and time zone, which are in the key of its job.
+const TIMES_BYTES_MAX: usize = 512;
 /// The beginning of the names of the host's own types in an OpenAPI document.
 const RESERVED: &str = "Quorate";
 /// The beginning of the interface by which one command serves several requests.
@@ -26,6 +28,7 @@ impl Needs {
     /// Returns the needs of a module with an [`Api`].
     pub(crate) fn of_api(api: &Api) -> Self {
         let (level, release, interface) = match api.layout.as_ref().map(|it| &it.extension) {
+            _ if !api.schedules.is_empty() => (Level::TENTH, "0.7.0", "a schedule"),
             _ if api.declares_callers() => (Level::TENTH, "0.7.0", "marks of access, or claims"),
             _ if !api.receivers().is_empty() => (Level::TENTH, "0.7.0", "an outbox or a hook"),
             _ if api.has_policies() => (Level::TENTH, "0.7.0", "a policy of a table or queue"),
@@ -69,6 +72,7 @@ pub(super) fn check(api: &Api, imports: &[&str]) -> Result<(), String> {
     check_names("tables", api.tables.iter().map(|table| &table.name))?;
     check_fields(api, "live topics", &api.topics)?;
     check_receivers(api)?;
+    check_schedules(api)?;
     api.check_caller_declarations()?;
     for call in &api.calls {
         check_fields(api, "arguments", &call.arguments)?;
@@ -101,6 +105,19 @@ fn check_receivers(api: &Api) -> Result<(), String> {
         Some(outbox) => Err(format!(
             "outbox {} may repeat a request for at most {REPEAT_HOURS_MAX} hours",
             outbox.name
+        )),
+        None => Ok(()),
+    }
+}
+
+fn check_schedules(api: &Api) -> Result<(), String> {
+    check_names("schedules", api.schedules.iter().map(|schedule| &schedule.name))?;
+    let mut schedules = api.schedules.iter();
+    match schedules.find(|it| it.expression.len() + it.time_zone.len() > TIMES_BYTES_MAX) {
+        Some(schedule) => Err(format!(
+            "the expression and the zone of schedule {} may have {TIMES_BYTES_MAX} bytes; use \
+             ranges or steps",
+            schedule.name
         )),
         None => Ok(()),
     }

@@ -331,6 +331,7 @@ impl Host<'_> {
         if self.place().paused.is_some() {
             self.keep_paused(None);
         }
+        self.follow_schedules(&module)?;
         let (digest, is_beside) = (target.manifest.digest, self.beside.is_some());
         let active = Active { module, digest, schema, since: self.context.lsn, is_beside };
         self.keep_row(&keys::ACTIVE, Some(active.pack()));

@@ -1,6 +1,7 @@
 //! Weighs what a version would make of the jobs that wait.
 
 use quorate_wire::layout::QueueLayout;
+use quorate_wire::schedule::SCHEDULE_QUEUES;
 
 use super::merge::{Merge, Rigour};
 use super::review::{Entry, Reviewer};
@@ -24,7 +25,10 @@ impl Reviewer<'_> {
             self.queue(queue)?;
         }
         for queue in self.recorded.queues.clone() {
-            if declared.iter().all(|own| own.name != queue.name) && self.has_jobs(&queue.name)? {
+            // The activation removes the job of a schedule that is gone.
+            let is_left_out = !queue.name.starts_with(SCHEDULE_QUEUES)
+                && declared.iter().all(|own| own.name != queue.name);
+            if is_left_out && self.has_jobs(&queue.name)? {
                 self.left_out_queue(queue);
             }
         }
@@ -59,6 +63,9 @@ impl Reviewer<'_> {
         self.try_values(Values::Queue(name), queue.payload, &mut changes)?;
         for RowChange { weight, text } in changes {
             let advice = match weight {
+                Weight::Misread if name.starts_with(SCHEDULE_QUEUES) => {
+                    " (wait until its run has ended, or give the schedule another name)"
+                }
                 Weight::Misread => " (keep this queue for the jobs that wait, and add another one)",
                 _ => "",
             };

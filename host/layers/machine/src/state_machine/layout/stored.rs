@@ -5,6 +5,7 @@ use quorate_wire::Codec;
 use quorate_wire::layout::{Node, NodeId, QUEUED_JOBS, queue_prefix};
 use quorate_wire::migration::{Relocation, Segment};
 use quorate_wire::outbound::{AnswerPayload, OUTBOX_QUEUES};
+use quorate_wire::schedule::{SCHEDULE_QUEUES, ScheduleProgress};
 
 use super::copy_progress::CopyProgress;
 use super::fit::{Decoder, Unfit};
@@ -30,8 +31,18 @@ const PAGE_BYTES: usize = 4 << 20;
 pub(super) enum Values<'a> {
     /// The rows with a tag.
     Table(u8),
-    /// The payloads of the jobs in a queue, or of the requests and answers of an outbox.
+    /// The payloads of the jobs in a queue, or of the requests and answers of an outbox, or the
+    /// cursor of a schedule's unfinished run.
     Queue(&'a str),
+}
+
+/// Returns the part of a job's payload that has the layout of its queue.
+fn typed_part(queue: &str, payload: Bytes) -> Option<Bytes> {
+    if !queue.starts_with(SCHEDULE_QUEUES) {
+        return Some(payload);
+    }
+    let (_, cursor) = ScheduleProgress::unpack(&payload).ok()?.unfinished?;
+    Some(cursor.into())
 }
 
 pub struct StoredRows<'a> {
@@ -156,7 +167,8 @@ impl<'a> StoredRows<'a> {
                 let low = keys::job_by_key(self.module, &queue_prefix(name));
                 return self.find_between(&low, &keys::end(&low), page_rows, |key, id| {
                     let job = jobs::find(self.state, self.module, key, id)?;
-                    Ok(job.and_then(|job| look(key, &job.payload)))
+                    let value = job.and_then(|job| typed_part(name, job.payload));
+                    Ok(value.and_then(|value| look(key, &value)))
                 });
             }
         };
