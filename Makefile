@@ -6,7 +6,7 @@ quorate := $(target)/debug/quorate
 say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
 faults = --features quorate/fault-injection
 # The program with the features that the tests give its crates, so that they compile none again.
-program = --locked -p quorate -p quorate-host -p xtask -p quorate-guest $(faults) --features quorate-guest/service
+program = --locked -p quorate -p quorate-host -p xtask -p quorate-guest $(faults) --features quorate-guest/cron
 export RUSTC_WRAPPER ?= $(abspath xtask/rustc.sh)
 # Builds modules into $(target)/modules, with the xtask that `make build` has compiled.
 modules = CARGO_MANIFEST_DIR=$(abspath xtask) $(target)/debug/xtask modules --out $(target)/modules

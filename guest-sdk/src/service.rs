@@ -5,6 +5,8 @@ mod bytes;
 mod calls;
 mod complete;
 mod conversion;
+#[cfg(feature = "cron")]
+mod cron;
 mod data;
 mod declared;
 mod functions;
@@ -25,6 +27,8 @@ pub use bytes::{ByteTable, KeyBytes, ValueBytes};
 pub use calls::{Answered, AnyCall, Dispatcher, Form, Invocation, declare_removal, http_failure};
 pub use complete::CompleteStore;
 pub use conversion::Conversion;
+#[cfg(feature = "cron")]
+pub use cron::{check_schedule, schedule_handler};
 pub use data::{Data, Types, VALUE, field};
 pub use declared::{Constant, Declarations, Declared, IndexFunction, NoTable, TableNames};
 pub use functions::{Argument, Call, ContextFreeQuery, Returned, Run, Service};

@@ -28,6 +28,7 @@ mod replay;
 mod requests;
 mod round;
 mod rules;
+mod schedules;
 mod watches;
 
 #[cfg(test)]

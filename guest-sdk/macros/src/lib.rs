@@ -4,6 +4,7 @@ mod call;
 mod call_options;
 mod clock;
 mod codec;
+mod cron;
 mod data;
 mod definitions;
 mod fields;
@@ -58,6 +59,9 @@ use syn::{Error, parse_macro_input};
 ///   With `serves = [1]`, the host converts a table of any size while the old version serves.
 /// - `#[job(QUEUE)]` on `fn(&Context, &mut dyn WriteStore, key, payload) -> Result<(), Failure>`
 ///   runs the jobs of a `JobQueue`.
+/// - `#[cron("0 4 * * *", time_zone = "Europe/Berlin")]` on
+///   `fn(&Context, &mut dyn WriteStore, time_us: u64) -> Result<(), Failure>` runs at those times.
+///   To run in steps, it also takes and returns an `Option` of a cursor. Enable the feature `cron`.
 /// - `#[answer(OUTBOX)]` on `fn(&mut dyn WriteStore, key, payload, Answer)` gets the answers to the
 ///   requests of an `Outbox`.
 /// - `#[hook("receiver", headers = ["name"])]` on `fn(&mut dyn WriteStore, Webhook)` gets the

@@ -124,8 +124,9 @@ impl Settings {
 
 impl Found {
     fn function(&mut self, function: &mut ItemFn) -> Result<()> {
-        let roles =
-            ["command", "query", "convert", "job", "answer", "hook"].into_iter().chain(HOOKS);
+        let roles = ["command", "query", "convert", "job", "cron", "answer", "hook"]
+            .into_iter()
+            .chain(HOOKS);
         let roles = roles.filter_map(|role| Some((role, take(&mut function.attrs, role)?)));
         let (role, attribute) = match &roles.collect::<Vec<_>>()[..] {
             [] => return Ok(()),
@@ -141,6 +142,7 @@ impl Found {
         match role {
             "convert" => return self.store.add_conversion(function, &attribute),
             "job" => return self.store.add_job(function, &attribute),
+            "cron" => return self.store.add_schedule(function, &attribute),
             "answer" => return self.store.add_answer(function, &attribute),
             "hook" => return self.store.add_hook(function, &attribute),
             _ => {}

@@ -7,6 +7,7 @@ use syn::parse::ParseStream;
 use syn::spanned::Spanned;
 use syn::{Attribute, Error, Expr, Ident, ItemConst, ItemFn, Result, Token};
 
+use crate::cron::cron_handler;
 use crate::fields::first_name;
 use crate::outbox::{answer_handler, hook_handler};
 use crate::tables::{plain_name, type_name, type_parameter};
@@ -19,8 +20,8 @@ pub struct Store {
     conversions: Vec<TokenStream>,
     /// The constant of each queue or outbox that has a function, and its handler.
     queues: Vec<(Ident, TokenStream)>,
-    /// The handlers of webhooks.
-    webhooks: Vec<TokenStream>,
+    /// The handlers of webhooks and schedules, which have no constant.
+    handlers: Vec<TokenStream>,
 }
 
 /// The options and the functions of a service that belong to its store.
@@ -142,7 +143,13 @@ impl Store {
 
     /// Adds a function with the attribute `hook`.
     pub fn add_hook(&mut self, function: &ItemFn, attribute: &Attribute) -> Result<()> {
-        self.webhooks.push(hook_handler(function, attribute)?);
+        self.handlers.push(hook_handler(function, attribute)?);
+        Ok(())
+    }
+
+    /// Adds a function with the attribute `cron`.
+    pub fn add_schedule(&mut self, function: &ItemFn, attribute: &Attribute) -> Result<()> {
+        self.handlers.push(cron_handler(function, attribute)?);
         Ok(())
     }
 
@@ -153,8 +160,8 @@ impl Store {
 
     /// Returns the expression of the type `service::Declarations`.
     pub fn declarations(&self, options: &StoreOptions) -> TokenStream {
-        let Self { tables, indexes, conversions, queues, webhooks } = self;
-        let queues = queues.iter().map(|(_, handler)| handler).chain(webhooks);
+        let Self { tables, indexes, conversions, queues, handlers } = self;
+        let queues = queues.iter().map(|(_, handler)| handler).chain(handlers);
         let StoreOptions { schema, migrates_from, has_serves, migrate, run_job } = options;
         let (migrate, run_job) = (optional(migrate.as_ref()), optional(run_job.as_ref()));
         let converts_in_steps = *has_serves && !conversions.is_empty();

@@ -92,21 +92,25 @@ impl<K: Key, P: Codec> JobQueue<K, P> {
 }
 
 type Ran = Result<(), Failure>;
-type Run = Box<dyn Fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Ran>;
+pub(super) type Run = Box<dyn Fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Ran>;
 
 /// A queue of any types, with its function.
 pub struct JobHandler {
-    name: String,
-    source: JobSource,
-    types: EntryTypes,
-    run: Run,
+    pub(super) name: String,
+    pub(super) source: JobSource,
+    pub(super) types: EntryTypes,
+    pub(super) run: Run,
 }
 
 /// The origin of a queue's jobs.
-enum JobSource {
-    Module { ignores_leaps: bool },
+pub(super) enum JobSource {
+    Module {
+        ignores_leaps: bool,
+    },
     Outbox(OutboxDeclaration),
     Hook(HookDeclaration),
+    #[cfg(feature = "cron")]
+    Schedule(quorate_wire::schedule::ScheduleDeclaration),
 }
 
 impl JobHandler {
@@ -191,6 +195,12 @@ impl JobHandler {
             JobSource::Module { ignores_leaps: true } => api.leap_ignoring_queues.push(self.name),
             JobSource::Outbox(outbox) => api.outboxes.push(outbox),
             JobSource::Hook(hook) => api.hooks.push(hook),
+            #[cfg(feature = "cron")]
+            JobSource::Schedule(schedule) => {
+                // The module then fails in its first test, and cannot be installed.
+                super::check_schedule(&schedule).unwrap_or_else(|it| panic!("{}", it.message));
+                api.schedules.push(schedule);
+            }
         }
     }
 

@@ -89,7 +89,7 @@ impl<M: Machine> Harness<M> {
         let description = M::describe();
         let packed = Description::unpack(&description.pack());
         assert_eq!(packed, Ok(description.clone()), "the description must survive packing");
-        Self {
+        let mut harness = Self {
             store: MemoryStore::default(),
             documents: MemoryDocuments::default(),
             session: Session { id: 1, database: None },
@@ -117,7 +117,10 @@ impl<M: Machine> Harness<M> {
             watched: Vec::new(),
             api: M::api().unwrap_or_default(),
             machine: PhantomData,
-        }
+        };
+        harness.follow_schedules();
+        harness.log.store = harness.store.clone();
+        harness
     }
 
     /// Evaluates a statement and applies the resulting command, if any.
@@ -418,6 +421,7 @@ impl<M: Machine> Harness<M> {
         next.time_us = self.time_us;
         next.fuel.is_beside |= self.fuel.is_beside;
         next.fuel.beside_max = self.fuel.beside_max;
+        next.follow_schedules();
         next
     }
 

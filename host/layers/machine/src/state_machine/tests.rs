@@ -33,6 +33,7 @@ mod ready;
 mod replay;
 mod requests;
 mod rules;
+mod schedules;
 pub mod support;
 mod views;
 mod write_watch;

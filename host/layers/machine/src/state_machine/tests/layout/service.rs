@@ -114,11 +114,12 @@ impl<M: Machine + 'static> Native for Service<M> {
     fn run_job(
         &self,
         space: &mut NativeStore<'_>,
-        _: &EntryContext,
+        context: &EntryContext,
         key: &[u8],
         payload: &[u8],
     ) -> Result<(), Failure> {
-        M::run_job(&Context::default(), &mut Store(space), key, payload)
+        let context = Context { time_us: context.time_us, ..Context::default() };
+        M::run_job(&context, &mut Store(space), key, payload)
     }
 
     fn migrate(
