@@ -111,6 +111,7 @@ mod rest;
 mod restarts;
 mod routing;
 mod same_answers;
+mod schedules;
 mod scrub;
 mod secure_clients;
 mod sending;

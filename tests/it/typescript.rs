@@ -54,6 +54,16 @@ fn the_harness_admits_callers_by_access_and_gives_their_claims() {
 }
 
 #[test]
+fn the_harness_runs_schedules() {
+    let dir = crate::folder();
+    let project = TypeScriptProject::of_sources(&dir.path().join("almanac"), "almanac");
+    project.npm("test").expect(0, &["pass 3", "fail 0"]);
+
+    project.edit(SERVICE, "@monthly", "0 0 30 2 *");
+    project.npm("build").expect(1, &["the schedule purge", "never runs"]);
+}
+
+#[test]
 fn a_service_without_an_outbox_keeps_its_cluster_version() {
     let dir = crate::folder();
     let project = TypeScriptProject::new(&dir.path().join("tasks"), "tasks");
@@ -61,6 +71,7 @@ fn a_service_without_an_outbox_keeps_its_cluster_version() {
     for (line, needs) in [
         ("", "cluster version 9,"),
         ("app.outbox('a', { receiver: 'post', key: t.u8 }, () => {});", "cluster version 10,"),
+        ("app.cron('a', '@daily', {}, () => {});", "cluster version 10,"),
         ("app.query('a', { access: 'public' }, () => {});", "cluster version 10,"),
     ] {
         fs::write(project.folder.join(SERVICE), format!("{template}{line}")).expect("it writes");

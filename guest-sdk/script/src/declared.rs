@@ -24,6 +24,7 @@ pub struct DeclaredService {
     pub queues: Vec<DeclaredQueue>,
     pub outboxes: Vec<DeclaredOutbox>,
     pub hooks: Vec<DeclaredHook>,
+    pub schedules: Vec<DeclaredSchedule>,
     pub conversions: Vec<DeclaredConversion>,
     pub migration: Option<DeclaredMigration>,
     pub check: Option<u32>,
@@ -114,6 +115,15 @@ pub struct DeclaredOutbox {
 pub struct DeclaredHook {
     pub receiver: String,
     pub headers: Vec<String>,
+    pub function: u32,
+}
+
+#[derive(Data)]
+pub struct DeclaredSchedule {
+    pub name: String,
+    pub expression: String,
+    pub time_zone: String,
+    pub cursor: u32,
     pub function: u32,
 }
 

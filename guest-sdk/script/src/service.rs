@@ -6,6 +6,7 @@ mod loading;
 pub mod migrations;
 mod outboxes;
 mod results;
+mod schedules;
 pub mod scope;
 pub mod tables;
 pub mod values;
@@ -27,7 +28,7 @@ use quorate_guest::{
 use tables::ScriptTable;
 
 pub use self::loading::declare;
-use crate::declared::{DeclaredHook, DeclaredService};
+use crate::declared::{DeclaredHook, DeclaredSchedule, DeclaredService};
 use crate::engine::{Atom, Value};
 use crate::types::Described;
 
@@ -106,7 +107,8 @@ fn declarations() -> Declarations {
             let jobs = program().queues.iter().map(ScriptQueue::handler);
             let answers = program().outboxes.iter().map(ScriptOutbox::handler);
             let webhooks = program().declared.hooks.iter().map(DeclaredHook::handler);
-            jobs.chain(answers).chain(webhooks).collect()
+            let schedules = program().declared.schedules.iter().map(DeclaredSchedule::handler);
+            jobs.chain(answers).chain(webhooks).chain(schedules).collect()
         },
         run_job: None,
         // A script reaches the store only through its declared tables.

@@ -66,6 +66,13 @@ export interface DeclaredService extends Documented {
     function: AnyFunction;
   }[];
   hooks: { receiver: string; headers: string[]; function: AnyFunction }[];
+  schedules: {
+    name: string;
+    expression: string;
+    time_zone: string;
+    cursor: Type<unknown>;
+    function: AnyFunction;
+  }[];
   conversions: {
     table: number;
     from_schema: number;

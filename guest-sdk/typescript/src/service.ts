@@ -69,6 +69,9 @@ type CallerOf<Claim extends string, Mark> = "public" extends Mark
 
 type Handler<A, R, Who> = (args: Row<A>, context: Context<NoInfer<Who>>) => NoInfer<Returned<R>>;
 
+/** A step returns the next cursor or `null`. A run without a cursor may return anything. */
+type Stepped<C> = [C] extends [never] ? unknown : C | null;
+
 type NoFields = Record<never, never>;
 
 /** Declares the parts of a module. Call its methods at the top of a file. */
@@ -183,6 +186,36 @@ export class Service<Claim extends string = never> {
       function: checkedFunction(run),
     });
     return new Queue(count - 1);
+  }
+
+  /**
+   * Declares a job that runs at the times of a cron expression, by default in UTC. `run` gets the
+   * time for which it runs. After an outage it runs once, for the latest time that was missed.
+   *
+   * With the type of a `cursor`, it runs in steps. The first step gets `null`, and each further one
+   * what the step before has returned, until that is `null`.
+   */
+  cron<C = never>(
+    name: string,
+    expression: string,
+    options: { readonly timeZone?: string; readonly cursor?: Type<C> },
+    run: (time: Date, cursor: NoInfer<C> | null, context: Context) => NoInfer<Stepped<C>>,
+  ): void {
+    checkOptions(options, ["timeZone", "cursor"]);
+    checkedFunction(run);
+    const { schedules } = declared();
+    checkDistinct([...schedules.map((other) => other.name), name], "schedules");
+    const hasSteps = options.cursor !== undefined;
+    schedules.push({
+      name: checkedLabel(name, "a schedule"),
+      expression,
+      time_zone: options.timeZone ?? "UTC",
+      cursor: checkedType(options.cursor ?? t.nothing, "the cursor"),
+      function: (time: number, cursor: C | null, context: Context) => {
+        const next = run(new Date(time), cursor, context);
+        return hasSteps ? next : null;
+      },
+    });
   }
 
   /**
@@ -314,6 +347,7 @@ export function service<const Claim extends string = never>(
     queues: [],
     outboxes: [],
     hooks: [],
+    schedules: [],
     conversions: [],
   };
   begin(declaration);

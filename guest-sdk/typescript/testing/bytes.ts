@@ -14,7 +14,8 @@ export class Writer {
   }
 
   unsigned(value: number): this {
-    return value < 0x80 ? this.byte(value) : this.byte((value & 0x7f) | 0x80).unsigned(value >>> 7);
+    if (value < 0x80) return this.byte(value);
+    return this.byte((value & 0x7f) | 0x80).unsigned(Math.floor(value / 0x80));
   }
 
   /** Writes a positive number where WebAssembly expects a signed one, whose highest bit is 0. */

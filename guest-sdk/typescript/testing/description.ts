@@ -27,9 +27,10 @@ export interface Description {
   claims?: string[];
   calls: { name: string; result: number; is_public?: boolean; role?: string | null }[];
   topics: { name: string; event: number }[];
-  /** A build of an earlier release has neither. */
+  /** A build of an earlier release has none of these three. */
   outboxes?: { name: string }[];
   hooks?: { receiver: string; headers: string[] }[];
+  schedules?: { name: string; expression: string; time_zone: string }[];
   tables: {
     name: string;
     role: string;

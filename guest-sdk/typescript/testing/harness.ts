@@ -17,6 +17,7 @@ import {
   packedWebhook,
   WaitingRequest,
 } from "./outbox.ts";
+import { followSchedules } from "./schedules.ts";
 import { bytesOf, MemoryStore } from "./store.ts";
 import { type Dependencies, type Watch, WatchedQuery } from "./watch.ts";
 
@@ -152,6 +153,7 @@ export class Harness<Exports = AnyCalls> {
   constructor(file: string | URL = BUILT) {
     [this.#module, this.#description] = load(file);
     this.#schema = this.#description.schema;
+    followSchedules(this.#store, this.#description, this.now);
   }
 
   /** Returns the user with this name, who has these roles, privileges and claims from now on. */
@@ -307,6 +309,7 @@ export class Harness<Exports = AnyCalls> {
     const fuel = serves.includes(from) ? Infinity : this.#requestedFuel;
     if (from !== schema) this.#pages((it, cursor) => [null, it.migrate(from, cursor)], fuel);
     this.#schema = schema;
+    followSchedules(this.#store, this.#description, this.now);
     for (const tag of indexTags()) {
       const step = (cursor: Uint8Array | undefined): Uint8Array =>
         new Writer().byte(tag).optionalBytes(cursor).unsigned(INDEX_STEP_ROWS).finish();

@@ -4,6 +4,7 @@
 
 use std::cell::RefCell;
 
+use quorate_guest::service::check_schedule;
 use quorate_guest::{Data, Failure, trace};
 
 use super::calls::{ScriptCall, ScriptQueue};
@@ -98,6 +99,10 @@ pub fn declare(arguments: &[Value]) -> Caught<Value> {
     assert!(PROGRAM.get().is_none(), "the SDK declares one service");
     let declared: &DeclaredService =
         Box::leak(Box::new(from_json(description.shown()?.as_bytes())));
+    for schedule in &declared.schedules {
+        check_schedule(&schedule.declaration())
+            .map_err(|failure| Value::throw_type_error(&failure.message))?;
+    }
 
     let atoms_of = |position| {
         declared.type_at(position as u32).field_names().into_iter().map(Atom::of).collect()
