@@ -136,6 +136,8 @@ pub enum Feature {
     Imports,
     /// Jobs that follow each other in an entry share an instance, and none overtakes another.
     JobSeries,
+    /// An activation adds and removes the jobs of schedules.
+    Schedules,
     /// One command replaces a frontend that has lost its log.
     Replacements,
     /// A deactivation may name its version, and another active version is a conflict.
@@ -178,6 +180,7 @@ impl Feature {
             | Self::BoundedEntries
             | Self::Imports
             | Self::JobSeries
+            | Self::Schedules
             | Self::Replacements
             | Self::VersionConflicts
             | Self::FuelBySize

@@ -32,6 +32,7 @@ mod outbox;
 mod permission;
 mod purge;
 mod room;
+mod schedules;
 mod settings;
 mod shadow;
 mod succession;
