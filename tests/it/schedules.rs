@@ -52,6 +52,9 @@ fn a_schedule_runs_once_for_each_time_until_a_version_drops_it() {
     wait_for_run("ticks.runs WHERE value = 'second'");
 
     cluster.frontends[at].module(&["install", &third]).expect(0, &[]);
+    let plan = client.ok("EXPLAIN ACTIVATE MODULE 'ticks@3.0.0'");
+    let ends = "tick at '* * * * * *' in Europe/Berlin ends";
+    assert!(plan.rows().iter().any(|row| row[0] == "Schedule" && row[1] == ends));
     cluster.frontends[at].module(&["activate", "ticks@3.0.0"]).expect(0, &[]);
     assert_eq!(count(&client, "quorate.jobs"), 0);
     assert_eq!(count(&client, "ticks.runs WHERE value NOT IN ('first', 'second')"), 0);

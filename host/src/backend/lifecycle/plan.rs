@@ -65,6 +65,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
             Access::Role(role) => rows.add("NewAccess", format!("{call}: the role '{role}'")),
         }
     }
+    plan.schedules.iter().for_each(|text| rows.add("Schedule", text));
     plan.warnings.iter().for_each(|text| rows.add("Warning", text));
     add_facts(&mut rows, view, &plan, target);
     rows.add("ConvertsFirst", plan.converts_first);

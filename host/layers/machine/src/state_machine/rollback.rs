@@ -45,6 +45,19 @@ pub struct Plan {
     pub new_claims: Vec<String>,
     /// The calls whose marks are new or have changed, with these marks.
     pub new_access: Vec<(String, Access)>,
+    /// The schedules that end, begin or go on, each in words.
+    pub schedules: Vec<String>,
+}
+
+fn schedule_changes(previous: Option<&Api>, next: Option<&Api>) -> Vec<String> {
+    let [old, new] = [previous, next].map(|api| api.map_or(&[][..], |api| &api.schedules[..]));
+    let ended = old.iter().filter(|schedule| !new.contains(schedule));
+    let mut changes = Vec::from_iter(ended.map(|schedule| format!("{schedule} ends")));
+    for schedule in new {
+        let change = if old.contains(schedule) { "goes on" } else { "begins" };
+        changes.push(format!("{schedule} {change}"));
+    }
+    changes
 }
 
 impl MachineView {
@@ -97,6 +110,7 @@ impl MachineView {
             new_receivers: needed.difference(&known).copied().map(str::to_owned).collect(),
             new_claims,
             new_access,
+            schedules: schedule_changes(previous_api, target.api.as_deref()),
             breaks,
             token,
             refusal,
