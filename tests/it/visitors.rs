@@ -203,3 +203,22 @@ fn an_address_at_its_limits_gets_429_and_holds_back_neither_users_nor_other_addr
         assert!(metrics.contains(&line), "{metrics}");
     }
 }
+
+#[test]
+fn only_a_user_who_may_make_a_command_imports_through_it_or_learns_the_progress() {
+    let (_dir, cluster) = start(1, &[]);
+    let [visitor, ann, clerk, _] = callers(&cluster.frontends[0]);
+    let (sign, erase) = (query("sign", text("a")), query("erase", json!({"number": 1})));
+    let step = json!({"names": ["a", "b"], "before": "0".repeat(64), "after": "7".repeat(64)});
+    let import = |client: &Application, call: &Value| {
+        client.call("batch.json", &json!({"import": step, "calls": [call]}))
+    };
+
+    assert_eq!(import(&visitor, &sign).status, 401);
+    assert_eq!(visitor.call("signatures", &json!({})).body, 0);
+
+    assert_eq!(import(&clerk, &erase).status, 200);
+    assert_eq!(import(&clerk, &erase).body["progress"]["rows"], 1);
+    let refused = import(&ann, &erase);
+    assert_eq!((refused.status, refused.body.get("progress")), (403, None));
+}

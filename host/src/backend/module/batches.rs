@@ -146,9 +146,10 @@ impl Services {
         let body = parse(batch.json().unwrap_or_default())?;
 
         let mut whole = Evaluated::of_no_calls(resolved.clone());
-        let import = body.import.map(|import| import.step(&body.calls[0].call)).transpose()?;
+        let first_call = &body.calls[0].call;
+        let import = body.import.map(|import| import.step(first_call)).transpose()?;
         if let Some(step) = &import
-            && let Some(reply) = progress_reply(&context.caller, resolved, step)?
+            && let Some(reply) = progress_reply(&context.caller, resolved, first_call, step)?
         {
             whole.result = Ok(Evaluation::Reply(reply));
             return Ok(whole);

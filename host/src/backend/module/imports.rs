@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::resolve::ResolvedRequest;
+use crate::backend::permission::check_call;
 use crate::types::{Caller, Feature, ImportStep};
 
 /// The place of a batch in an import, with the digests in hexadecimal.
@@ -37,6 +38,7 @@ impl ImportBody {
 pub(super) fn progress_reply(
     caller: &Caller,
     resolved: &ResolvedRequest,
+    command: &str,
     step: &ImportStep,
 ) -> Result<Option<Reply>, Failure> {
     let ResolvedRequest { view, active, .. } = resolved;
@@ -49,6 +51,9 @@ pub(super) fn progress_reply(
     if caller.id == roles::VISITOR {
         return Err(Failure::of(errors::ACCESS_DENIED, "an import needs a login"));
     }
+
+    // The calls are checked only later, and the progress tells of the rows of others.
+    check_call(view, caller, active, command)?;
 
     let progress = view.import_progress(active.name(), step);
     let progress = progress.map_err(|error| Failure::of(errors::BUSY, error.to_string()))?;
