@@ -7,10 +7,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, modules};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, modules, run_program};
 use serde_json::json;
 
 use crate::applications::{ROOT_PASSWORD, publish, seat, seats, user};
+use crate::backup::restore;
 
 const HEADER: &str = "show,seat,guest\n";
 
@@ -163,4 +164,30 @@ fn a_colleague_goes_on_with_a_killed_import_after_a_swap_and_the_end_of_all_keys
     import_as("eve").expect(1, &["cannot get the types of 'seats'"]);
     import_as("ann").expect(0, &["from before"]);
     assert_eq!(count(frontend), 2501);
+}
+
+#[test]
+fn an_import_goes_on_after_the_rows_that_a_restored_backup_has() {
+    let (cluster, dir) = (Cluster::start(1), crate::folder());
+    let (frontend, backup) = (&cluster.frontends[0], dir.path().join("backup"));
+    publish(frontend, modules::SEATS, "1.0.0");
+    let import = |frontend: &Frontend, end: u32| {
+        let text = format!("{HEADER}{}", rows(0..end));
+        Ended::of(&mut saved(frontend, &dir.path().join("a.csv"), &text))
+    };
+
+    import(frontend, 10).expect(0, &["imported 10 rows"]);
+    let path = backup.to_str().expect("temporary paths are text");
+    run_program(["backup", "save", path, "--endpoints", &frontend.rpc()]).expect(0, &[]);
+    import(frontend, 30).expect(0, &["imported 20 rows"]);
+
+    let mut restored = Frontend::new(&dir.path().join("restored"), None, None);
+    restore(&backup, &restored, &[]);
+    restored.start_and_wait();
+    eventually("the service answers", || {
+        let answer = seats(&restored).try_call("taken", &json!({"show": "aida"}))?;
+        (answer.status == 200).then_some(())
+    });
+    import(&restored, 30).expect(0, &["imported 20 rows", "after the 10"]);
+    assert_eq!(count(&restored), 30);
 }

@@ -3,12 +3,13 @@
 use quorate::proto::client::CallRequest;
 use quorate::proto::client::calls_client::CallsClient;
 use quorate_tests::application::Application;
+use quorate_tests::typescript::TypeScriptProject;
 use quorate_tests::watch::{Watch, query};
 use quorate_tests::{Cluster, Frontend, modules};
 use serde_json::{Value, json};
 use tonic::Code;
 
-use crate::applications::{ROOT_PASSWORD, publish, user_of};
+use crate::applications::{ROOT_PASSWORD, activate, publish, publish_as, user_of};
 
 const SECRET: &str = "f81d4fae7dec41d0a76500a0c91e6bf6";
 const OTHER_SECRET: &str = "0b9f1c3e5a7d4f2b8c6e0a1d3f5b7c9e";
@@ -221,4 +222,31 @@ fn only_a_user_who_may_make_a_command_imports_through_it_or_learns_the_progress(
     assert_eq!(import(&clerk, &erase).body["progress"]["rows"], 1);
     let refused = import(&ann, &erase);
     assert_eq!((refused.status, refused.body.get("progress")), (403, None));
+}
+
+#[test]
+fn a_running_watch_follows_the_mark_of_each_version() {
+    let (dir, cluster) = start(1, &[]);
+    let frontend = &cluster.frontends[0];
+    let project = TypeScriptProject::of_sources(&dir.path().join("desk"), "desk");
+    let open = project.component("1.0.0");
+    let for_clerks = r#"access: { role: "clerks" }, result"#;
+    project.edit("src/service.ts", r#"access: "public", result"#, for_clerks);
+    let closed = project.component("2.0.0");
+
+    publish_as(frontend, &open, "desk@1.0.0");
+    let (visitor, root) = (Application::new(frontend, "desk"), frontend.mariadb());
+    let queries = json!({"it": query("whoami", json!({}))});
+    let mut watch = Watch::open(&visitor, &queries).expect("the stream opens");
+    let first = watch.results["it"].clone();
+    assert!(first["result"].is_string(), "{first}");
+
+    // Another call stays public, so the stream goes on.
+    publish_as(frontend, &closed, "desk@2.0.0");
+    watch.catch_up();
+    assert_eq!(watch.results["it"]["status"], 401);
+
+    activate(&root, "desk@1.0.0");
+    watch.catch_up();
+    assert_eq!(watch.results["it"], first);
 }
