@@ -1,6 +1,7 @@
 //! Calls of a module for applications: idempotency keys, hot swaps, and web pages.
 
 use quorate_tests::application::{Answered, Application};
+use quorate_tests::watch::{Watch, lsn_of, query};
 use quorate_tests::{Cluster, Frontend, Mariadb, eventually, modules};
 use serde_json::{Value, json};
 
@@ -60,8 +61,9 @@ fn taken(client: &Application) -> Value {
 }
 
 /// Returns what a repetition must have in common with the first answer.
-fn essence(answered: &Answered) -> (u16, &Value, Option<&str>) {
-    (answered.status, &answered.body, answered.header("quorate-position"))
+fn essence(answered: &Answered) -> (u16, &Value, [Option<&str>; 2]) {
+    let places = ["quorate-position", "quorate-lsn"].map(|name| answered.header(name));
+    (answered.status, &answered.body, places)
 }
 
 #[test]
@@ -106,6 +108,25 @@ fn a_repeated_call_gets_its_first_answer_at_any_frontend_after_a_failover_and_a_
         let answer = keyed(other, key).call("reserve", &json!({"show": "", "seat": 1, "cents": 1}));
         assert_eq!(answer.error(), (400, "INVALID_ARGUMENT"), "{key}");
     }
+}
+
+#[test]
+fn an_answer_names_the_lsn_of_its_command_also_if_its_position_lies_before_that() {
+    let cluster = Cluster::start_with(1, Some(modules::SEATS));
+    cluster.frontends[0].mariadb().ok(r#"ADMIN SET FRONTEND CONFIG ("change_feed" = "false")"#);
+    let client = seats(&cluster.frontends[0]);
+    let queries = json!({"it": query("taken", json!({"show": "aida"}))});
+    let mut stream = Watch::open(&client, &queries).expect("the query is allowed");
+    let lsn_without = stream.lsn;
+
+    let answer = client.call("reserve", &seat(7));
+    let header = answer.header("quorate-lsn").expect("the answer has an LSN");
+    let lsn: u64 = header.parse().expect("it is a number");
+    assert_eq!(lsn, lsn_of(answer.position()) + 1);
+
+    stream.catch_up();
+    assert_eq!(stream.results["it"], json!({"result": [7]}));
+    assert!(lsn_without < lsn && lsn <= stream.lsn, "{lsn_without}, {lsn}, {}", stream.lsn);
 }
 
 #[test]

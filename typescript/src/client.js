@@ -119,6 +119,10 @@ export class Client {
     return () => scope.abort();
   }
 
+  get lsn() {
+    return this.#watches.lsn;
+  }
+
   /** @param {api.WaitOptions} [options] */
   async sync({ timeoutMs = this.#timeoutMs, signal } = {}) {
     checkedMs("timeoutMs", timeoutMs);

@@ -3,6 +3,7 @@
 import { describe, NoAnswer, Refused, refusalIn } from "./errors.js";
 import { fromJson } from "./json.js";
 
+/** @import { Success } from "./lane.js" */
 /** @import { Login } from "./login.js" */
 /** @import { Scope } from "./scope.js" */
 
@@ -167,6 +168,9 @@ async function readText(scope, base, answer, limitMs) {
   }
 }
 
+/** @param {string | null | undefined} text */
+export const lsnIn = (text) => (text ? Number(text) : undefined);
+
 /** @param {Response} answer */
 const outcomeOf = (answer) => answer.headers.get("Quorate-Outcome") ?? undefined;
 
@@ -208,7 +212,7 @@ export async function open(scope, base, token, { path, body, headers }, limitMs)
  * @param {string} token
  * @param {Outgoing} request
  * @param {number} limitMs
- * @returns {Promise<{result: unknown, position: string | undefined, outcome: string | undefined}>}
+ * @returns {Promise<Success & {outcome: string | undefined}>}
  */
 export async function exchange(within, base, token, request, limitMs) {
   const scope = within.child();
@@ -220,7 +224,8 @@ export async function exchange(within, base, token, request, limitMs) {
         throw networkFailure(scope, base, error);
       });
     const position = answer.headers.get("Quorate-Position") ?? undefined;
-    return { result, position, outcome: outcomeOf(answer) };
+    const lsn = lsnIn(answer.headers.get("Quorate-Lsn"));
+    return { result, position, lsn, outcome: outcomeOf(answer) };
   } finally {
     scope.abort();
   }

@@ -111,11 +111,14 @@ export interface Client<M extends ModuleTypes = UntypedModule> {
     ...rest: CallParameters<ArgumentsOf<M, Name>>
   ): Promise<ResultOf<M, Name>>;
 
-  /** Works as `call`, and also returns the position after which `events` has all later events. */
+  /**
+   * Runs a call, and returns its result with the position after which `events` has all later
+   * events. `lsn` is that of the command, or of the state that the query has read.
+   */
   callWithPosition<Name extends CallName<M>>(
     name: Name,
     ...rest: CallParameters<ArgumentsOf<M, Name>>
-  ): Promise<{ result: ResultOf<M, Name>; position: string | undefined }>;
+  ): Promise<{ result: ResultOf<M, Name>; position: string | undefined; lsn: number | undefined }>;
 
   /** Runs commands in order, exactly once. An atomic batch throws its first error. */
   batch<const Calls extends readonly BatchCall<M>[]>(
@@ -132,6 +135,9 @@ export interface Client<M extends ModuleTypes = UntypedModule> {
     listener: (result: ResultOf<M, Name>) => void,
     options?: WatchOptions,
   ): () => void;
+
+  /** The LSN of the state that all watches show, or 0 before their first result. */
+  readonly lsn: number;
 
   /** Waits until the listeners of all watches have seen each command that has been answered. */
   sync(options?: WaitOptions): Promise<void>;

@@ -6,7 +6,7 @@
 
 import { Departures } from "./departure.js";
 import { hasStatus, KeyExpired, NoAnswer, Refused, refusalIn } from "./errors.js";
-import { attemptMs, exchange, Silence } from "./frontends.js";
+import { attemptMs, exchange, lsnIn, Silence } from "./frontends.js";
 import { fromJson } from "./json.js";
 import { randomName } from "./keys.js";
 import { Scope } from "./scope.js";
@@ -30,9 +30,9 @@ const UPLOAD_CHARS_PER_MS = 50;
  * @property {PendingCall[]} calls
  * @property {() => boolean} mayHaveLeft
  *
- * @typedef {{result: unknown, position: string | undefined}} Success
+ * @typedef {{result: unknown, position: string | undefined, lsn: number | undefined}} Success
  * @typedef {{success: Success} | {failure: unknown}} Reply
- * @typedef {{status: number, outcome: string, position?: string, body: string}} SharedAnswer
+ * @typedef {{status: number, outcome: string, position?: string, lsn?: string, body: string}} SharedAnswer
  */
 
 /**
@@ -61,10 +61,10 @@ function requestFor(calls) {
  * @param {SharedAnswer} answer
  * @returns {Reply}
  */
-function replyIn({ status, outcome, position, body }) {
+function replyIn({ status, outcome, position, lsn, body }) {
   if (status !== 200) return { failure: refusalIn(status, body, outcome) };
   try {
-    return { success: { result: fromJson(body), position } };
+    return { success: { result: fromJson(body), position, lsn: lsnIn(lsn) } };
   } catch (cause) {
     return { failure: new NoAnswer("the answer is no JSON", { cause }) };
   }

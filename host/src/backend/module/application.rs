@@ -27,7 +27,8 @@ impl Services {
         if view.module(context.module.as_deref()).is_some_and(|it| it.module.api().is_some())
             && let Some(history) = view.cluster()
         {
-            set_position(http, EventPosition::after_entry(history, Lsn(answer.lsn)));
+            let lsn = Lsn(answer.lsn);
+            set_position(http, EventPosition::after_entry(history, lsn), lsn);
         }
     }
 
@@ -95,11 +96,12 @@ pub(super) fn add_command_position(
     }
     let position = view.position_after_command(lsn, || index(reply).unwrap_or(0));
     if let Body::Http(http) = &mut reply.body {
-        set_position(http, position);
+        set_position(http, position, lsn);
     }
 }
 
-fn set_position(answer: &mut HttpAnswer, position: EventPosition) {
-    let name = EventPosition::HEADER.to_owned();
-    answer.headers.push(quorate_wire::Header { name, value: position.to_string() });
+fn set_position(answer: &mut HttpAnswer, position: EventPosition, lsn: Lsn) {
+    let header = |name: &str, value| quorate_wire::Header { name: name.to_owned(), value };
+    answer.headers.push(header(EventPosition::HEADER, position.to_string()));
+    answer.headers.push(header(EventPosition::LSN_HEADER, lsn.0.to_string()));
 }

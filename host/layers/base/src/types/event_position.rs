@@ -25,6 +25,9 @@ const WHOLE: u32 = u32::MAX;
 impl EventPosition {
     /// The header of an answer that has a position.
     pub const HEADER: &str = "quorate-position";
+    /// The header beside it, with the LSN of the command, or of the state that the query has read.
+    /// The position can lie before that entry, so it does not tell which results have a command.
+    pub const LSN_HEADER: &str = "quorate-lsn";
 
     /// Returns the position after all changes of an entry.
     pub fn after_entry(history: (ClusterId, Generation), lsn: Lsn) -> Self {
