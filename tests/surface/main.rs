@@ -83,6 +83,7 @@ fn offered() -> Lines {
         sdk::list("quorate_rule", &root.join("guest-sdk/rule/src/lib.rs")),
         sdk::list("quorate_wire", &root.join("guest-sdk/wire/src/lib.rs")),
         typescript::list("client", &read("typescript/src/index.d.ts")),
+        typescript::list("react", &read("typescript/src/react.d.ts")),
         typescript::list("sdk", &read("guest-sdk/typescript/src/index.ts")),
         wit::list(&root.join("wit")),
     ];

@@ -3,6 +3,7 @@
 import * as api from "quorate-client";
 import type { Client } from "../src/client.js";
 import type * as errors from "../src/errors.js";
+import { same } from "./same.js";
 
 interface Task {
   number: number;
@@ -17,10 +18,6 @@ interface Tasks {
   queries: { list: { arguments: Record<string, never>; result: Task[] } };
   events: { changed: Task; cleared: null };
 }
-
-type Equal<A, B> =
-  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-declare function same<A, B>(proof: Equal<A, B>): void;
 
 const tasks = api.connect<Tasks>({ urls: ["/"], module: "tasks", token: async () => "t" });
 
