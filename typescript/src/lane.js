@@ -32,7 +32,13 @@ const UPLOAD_CHARS_PER_MS = 50;
  *
  * @typedef {{result: unknown, position: string | undefined, lsn: number | undefined}} Success
  * @typedef {{success: Success} | {failure: unknown}} Reply
- * @typedef {{status: number, outcome: string, position?: string, lsn?: string, body: string}} SharedAnswer
+ *
+ * @typedef {object} SharedAnswer
+ * @property {number} status
+ * @property {string} outcome
+ * @property {string} [position]
+ * @property {string} [lsn]
+ * @property {string} body
  */
 
 /**
