@@ -45,7 +45,7 @@ function bodyOf({ add, remove }, stream) {
 
 export class Watches {
   queries = new Queries(() => this.#schedule());
-  /** The LSN in the position of the last results. */
+  /** The LSN in the position of the results that the listeners have. */
   lsn = 0;
   #root;
   #frontends;
@@ -169,11 +169,11 @@ export class Watches {
       if (name === "quorate.stream") stream.id = JSON.parse(data).stream;
       if (name !== "quorate.results") continue;
       const { revision, texts } = readResults(data);
-      this.lsn = Number(id?.split("-")[2]);
       this.queries.update(texts);
       // Thousands of patches fit into the network's buffers. Slow listeners skip to the last one.
       if (isOvertaken) continue;
       stream.revision = revision;
+      this.lsn = Number(id?.split("-")[2]);
       this.queries.notify();
       this.#setConnected(true);
       this.#completeChange(stream);

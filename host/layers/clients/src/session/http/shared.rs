@@ -50,6 +50,8 @@ struct CallAnswer {
     outcome: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     position: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lsn: Option<String>,
     body: String,
 }
 
@@ -74,9 +76,9 @@ impl CallAnswers {
 
         self.bytes += body.len();
         self.has_stopped |= verdict != Verdict::Final;
-        let position = headers.into_iter().find(|header| header.name == EventPosition::HEADER);
-        let position = position.map(|header| header.value);
-        self.all.push(CallAnswer { status, outcome: verdict.name(), position, body });
+        let value_of = |name: &str| Some(headers.iter().find(|it| it.name == name)?.value.clone());
+        let [position, lsn] = [EventPosition::HEADER, EventPosition::LSN_HEADER].map(value_of);
+        self.all.push(CallAnswer { status, outcome: verdict.name(), position, lsn, body });
     }
 }
 
