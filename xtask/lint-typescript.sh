@@ -12,7 +12,7 @@ root=$PWD
 xtask/setup.sh console
 check=(ci --error-on-warnings)
 [ "${1:-}" != --write ] || check=(check --write)
-for folder in guest-sdk/typescript guest-sdk/template-ts tests/typescript tests/width typescript xtask/typedoc; do
+for folder in guest-sdk/typescript guest-sdk/template-{ts,web} tests/typescript tests/width typescript xtask/typedoc; do
     (cd "$folder" && "$root/host/console/node_modules/.bin/biome" "${check[@]}" \
         --config-path "$root/guest-sdk/biome.json" .)
 done

@@ -32,6 +32,8 @@ const JAVASCRIPT_RULE: [(&str, &str); 2] =
 /// The same for `quorate module new --language ts`, which also gets the runtime.
 const TYPESCRIPT_MODULE: [(&str, &str); 2] =
     [("guest-sdk/template-ts", ""), ("guest-sdk/typescript", "sdk/")];
+/// The files that `--template web` writes over those.
+const WEB_APPLICATION: [(&str, &str); 1] = [("guest-sdk/template-web", "")];
 /// The sources of the package that `quorate module client --language ts` writes.
 const TYPESCRIPT_CLIENT: [(&str, &str); 1] = [("typescript/src", "src/")];
 
@@ -44,6 +46,7 @@ fn main() -> Result<()> {
     xtask::watch_sources(&runtime)?;
     let built = [("sdk/runtime.wasm", runtime)];
     template(&TYPESCRIPT_MODULE, &built, &out.join("typescript_template.rs"))?;
+    template(&WEB_APPLICATION, &[], &out.join("web_template.rs"))?;
     let manifest = [("package.json", xtask::workspace().join("typescript/package.json"))];
     template(&TYPESCRIPT_CLIENT, &manifest, &out.join("typescript_client.rs"))?;
     let is_release = env::var("PROFILE")? == "release";

@@ -27,6 +27,16 @@ fn a_name_or_a_folder_that_cannot_be_used_is_refused_with_nothing_written() {
     assert_eq!(files(&dir.path().join("tasks"), "").len(), 1);
 }
 
+#[test]
+fn the_web_template_is_refused_unless_it_is_for_a_module_in_typescript() {
+    let dir = crate::folder();
+    for flags in [&[][..], &["--language", "rust"], &["--rule"], &["--rule", "--language", "js"]] {
+        let words = [&["new", "shop", "--template", "web"][..], flags].concat();
+        module(&words, dir.path()).expect(2, &["choose --language ts without --rule"]);
+    }
+    assert!(!dir.path().join("shop").exists());
+}
+
 /// The template pins the versions of this workspace. So a new module builds offline here, and the
 /// tests of a release cover the versions that it recommends.
 #[test]

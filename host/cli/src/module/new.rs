@@ -9,9 +9,15 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow, bail};
 use clap::{Args, ValueEnum};
 
-use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, TYPESCRIPT_MODULE, Template};
+use super::template::{
+    JAVASCRIPT_RULE, MODULE, RULE, SDK, TYPESCRIPT_CLIENT, TYPESCRIPT_MODULE, Template,
+    WEB_APPLICATION, pascal_case,
+};
 use crate::edition::HAS_LAKE;
 use crate::{Exit, table};
+
+/// The path and the content of a file.
+type File = (String, &'static [u8]);
 
 const NAME_BYTES_MAX: usize = 64;
 
@@ -40,6 +46,14 @@ pub(super) struct Arguments {
     /// Language: rust or ts for a module, and rust or js for a rule (default: rust)
     #[arg(long)]
     language: Option<Language>,
+    /// Begin with a whole application: web is a ticket shop with a React page (needs --language ts)
+    #[arg(long)]
+    template: Option<Application>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Application {
+    Web,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -54,6 +68,13 @@ enum Language {
 pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
     let name = &arguments.name;
     let folder = arguments.path.clone().unwrap_or_else(|| PathBuf::from(name));
+    let is_web = matches!(arguments.template, Some(Application::Web));
+    if is_web && (arguments.rule || !matches!(arguments.language, Some(Language::Ts))) {
+        let message = "--template web is a module in TypeScript; choose --language ts without \
+                       --rule, or leave out --template";
+        return Err(Exit::usage(anyhow!(message)));
+    }
+
     let (cargo, npm) = ("cargo test", "npm install && npm test");
     let (template, test) = match (arguments.language.unwrap_or(Language::Rust), arguments.rule) {
         (Language::Rust, false) => (&MODULE, cargo),
@@ -69,16 +90,29 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
             return Err(Exit::usage(anyhow!(message)));
         }
     };
-    write(template, name, &folder).map_err(Exit::usage)?;
+    let further = if is_web { web_files() } else { Vec::new() };
+    write(template, &further, name, &folder).map_err(Exit::usage)?;
     table::print(&format!("wrote {} '{name}' to {}", template.kind, folder.display()))?;
     let folder = folder.display();
-    table::print_error(&format!("next: cd {folder} && {test} && quorate module publish"));
-    table::print_error("publish needs a cluster; `quorate dev` starts one on this machine");
+    if is_web {
+        table::print_error(&format!("next: cd {folder} && npm install && npm run dev"));
+    } else {
+        table::print_error(&format!("next: cd {folder} && {test} && quorate module publish"));
+        table::print_error("publish needs a cluster; `quorate dev` starts one on this machine");
+    }
     Ok(())
 }
 
-/// Writes the crate. If a write fails, removes everything again.
-fn write(template: &Template, name: &str, folder: &Path) -> anyhow::Result<()> {
+/// Returns the files of the web application. `npm install` needs the client's package among them.
+fn web_files() -> Vec<File> {
+    let own = WEB_APPLICATION.iter().map(|(path, content)| ((*path).to_owned(), *content));
+    let client = TYPESCRIPT_CLIENT.iter();
+    let client = client.map(|(path, content)| (format!("client/quorate-client/{path}"), *content));
+    own.chain(client).collect()
+}
+
+/// Writes the crate, and `further` files over it. If a write fails, removes everything again.
+fn write(template: &Template, further: &[File], name: &str, folder: &Path) -> anyhow::Result<()> {
     check_name(name)?;
     let package = format!("\nname = \"{}\"\n", name.replace('_', "-"));
     let locks = template.files.iter().filter(|(path, _)| *path == "Cargo.lock");
@@ -92,10 +126,13 @@ fn write(template: &Template, name: &str, folder: &Path) -> anyhow::Result<()> {
     }
     let identifier = name.replace('-', "_");
     let named = |text: &[u8]| {
-        String::from_utf8_lossy(text).replace("my-module", name).replace("my_module", &identifier)
+        let text = String::from_utf8_lossy(text).replace("my-module", name);
+        text.replace("my_module", &identifier).replace("MyModule", &pascal_case(name))
     };
-    let written = template.files.iter().try_for_each(|(path, content)| {
-        let content = match *path {
+    let mut files: Vec<(&str, &[u8])> = template.files.to_vec();
+    files.extend(further.iter().map(|(path, content)| (path.as_str(), *content)));
+    let written = files.into_iter().try_for_each(|(path, content)| {
+        let content = match path {
             path if path.starts_with(SDK) => content.to_vec(),
             "Cargo.lock" => sorted(&named(content)).into_bytes(),
             _ => named(content).into_bytes(),
@@ -160,22 +197,22 @@ mod tests {
     fn what_is_there_is_never_overwritten() {
         let dir = tempfile::tempdir().unwrap();
         let folder = dir.path().join("greeter");
-        write(&MODULE, "greeter", &folder).unwrap();
+        write(&MODULE, &[], "greeter", &folder).unwrap();
         fs::write(folder.join("src/lib.rs"), "mine").unwrap();
-        let error = write(&MODULE, "greeter", &folder).unwrap_err();
+        let error = write(&MODULE, &[], "greeter", &folder).unwrap_err();
         assert!(error.to_string().contains("exists already"), "{error}");
         assert_eq!(fs::read_to_string(folder.join("src/lib.rs")).unwrap(), "mine");
         let file = dir.path().join("file");
         fs::write(&file, "mine").unwrap();
-        assert!(write(&MODULE, "greeter", &file).is_err());
-        assert!(write(&MODULE, "greeter", &file.join("below")).is_err());
+        assert!(write(&MODULE, &[], "greeter", &file).is_err());
+        assert!(write(&MODULE, &[], "greeter", &file.join("below")).is_err());
         assert_eq!(fs::read_to_string(&file).unwrap(), "mine");
     }
 
     #[test]
     fn the_name_is_everywhere_and_the_sdk_is_as_it_was() {
         let dir = tempfile::tempdir().unwrap();
-        write(&MODULE, "the-greeter", dir.path()).unwrap();
+        write(&MODULE, &[], "the-greeter", dir.path()).unwrap();
         let read = |path: &str| fs::read_to_string(dir.path().join(path)).unwrap();
         assert!(read("Cargo.toml").contains("name = \"the-greeter\""));
         assert!(read("src/lib.rs").contains("the_greeter.entries"));
@@ -191,8 +228,8 @@ mod tests {
     #[test]
     fn a_rule_is_short_and_cannot_have_the_name_of_a_crate_that_it_uses() {
         let dir = tempfile::tempdir().unwrap();
-        assert!(write(&RULE, "serde-json", dir.path()).is_err());
-        write(&RULE, "owned", dir.path()).unwrap();
+        assert!(write(&RULE, &[], "serde-json", dir.path()).is_err());
+        write(&RULE, &[], "owned", dir.path()).unwrap();
         let read = |path: &str| fs::read_to_string(dir.path().join(path)).unwrap();
         assert!(read("Cargo.lock").contains("name = \"owned\""));
         assert!(read("src/lib.rs").lines().count() < 25);
@@ -201,7 +238,7 @@ mod tests {
     #[test]
     fn a_rule_in_javascript_has_its_name_and_its_interface_and_is_recognised() {
         let dir = tempfile::tempdir().unwrap();
-        write(&JAVASCRIPT_RULE, "zoned", dir.path()).unwrap();
+        write(&JAVASCRIPT_RULE, &[], "zoned", dir.path()).unwrap();
         let manifest = crate::module::project::manifest(dir.path()).unwrap();
         assert!(fs::read_to_string(manifest).unwrap().contains(r#""name": "zoned""#));
         assert!(dir.path().join("sdk/wit/rule.wit").is_file());

@@ -15,8 +15,8 @@ pub(super) struct Template {
     pub kind: &'static str,
     /// The manifest of the SDK, which only this kind of crate has.
     pub sdk_manifest: &'static str,
-    /// Path and content of each file. Outside of the SDK, the contents have `my-module` and
-    /// `my_module` where the name of the new crate belongs.
+    /// Path and content of each file. Outside of the SDK, the contents have `my-module`,
+    /// `my_module` and `MyModule` where the name of the new crate belongs.
     pub files: &'static [(&'static str, &'static [u8])],
 }
 
@@ -44,9 +44,20 @@ pub(super) const TYPESCRIPT_MODULE: Template = Template {
     files: include!(concat!(env!("OUT_DIR"), "/typescript_template.rs")),
 };
 
+/// The files that `--template web` writes over those of [`TYPESCRIPT_MODULE`].
+pub(super) const WEB_APPLICATION: &[(&str, &[u8])] =
+    include!(concat!(env!("OUT_DIR"), "/web_template.rs"));
+
 /// Path and content of each file of the client's package.
 pub(super) const TYPESCRIPT_CLIENT: &[(&str, &[u8])] =
     include!(concat!(env!("OUT_DIR"), "/typescript_client.rs"));
+
+/// Returns a name as a type has it, such as `SeatMap` for `seat-map`.
+pub(super) fn pascal_case(name: &str) -> String {
+    let words = name.split(|letter: char| !letter.is_ascii_alphanumeric());
+    let words = words.filter_map(|word| word.split_at_checked(1));
+    words.map(|(first, rest)| first.to_ascii_uppercase() + rest).collect()
+}
 
 /// Writes a file completely or not at all.
 pub(super) fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {

@@ -6,6 +6,8 @@ use quorate::session::types_in;
 use quorate_wire::Api;
 use quorate_wire::api::{Call, Field, NamedType, Shape, TypeKind};
 
+use crate::module::template::pascal_case;
+
 /// An interface without the types that only tables have. Calls, types and fields are sorted by
 /// name, as in an OpenAPI document, so that a file and a cluster give the same code.
 pub(super) struct Service {
@@ -86,10 +88,7 @@ impl Identifiers {
 
     /// Returns a new identifier, such as `SeatMap` for `seat-map`. One that is taken gets a `_`.
     pub fn add(&mut self, name: &str) -> String {
-        let words = name.split(|letter: char| !letter.is_ascii_alphanumeric());
-        let words = words.filter_map(|word| word.split_at_checked(1));
-        let mut identifier: String =
-            words.map(|(first, rest)| first.to_ascii_uppercase() + rest).collect();
+        let mut identifier = pascal_case(name);
         if !identifier.starts_with(|first: char| first.is_ascii_alphabetic()) {
             identifier.insert(0, 'T');
         }
