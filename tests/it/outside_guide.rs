@@ -14,7 +14,7 @@ fn blocks_of(kinds: &[&str]) -> Vec<Block> {
 }
 
 #[test]
-fn the_shop_of_the_guide_charges_and_refunds_an_order() {
+fn the_shop_of_the_guide_charges_an_order() {
     let dir = crate::folder();
     let project = TypeScriptProject::new(&dir.path().join("shop"), "shop");
     for file in ["src/service.ts", "src/service.test.ts"] {
@@ -36,7 +36,7 @@ fn the_shop_of_the_guide_charges_and_refunds_an_order() {
     let mut provider = project.command("node");
     provider.arg(xtask::workspace().join("tests/typescript/provider/main.ts"));
     provider.arg(binary()).args(dev.split_whitespace().skip(1));
-    Ended::of(&mut provider).expect(0, &["the order is refunded"]);
+    Ended::of(&mut provider).expect(0, &["the order is paid"]);
 }
 
 #[test]

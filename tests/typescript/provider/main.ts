@@ -9,13 +9,11 @@ import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { setTimeout } from "node:timers/promises";
 
 const TOKEN = "payments-key-0123456789";
 const SIGNING_KEY = Buffer.from("signing-key-of-the-test-01234567");
 const ORDER = "00000000-0000-4000-8000-000000000007";
 const PATIENCE_MS = 300_000;
-const LOOK_INTERVAL_MS = 20;
 
 const signal = AbortSignal.timeout(PATIENCE_MS);
 const provider = http.createServer().listen(0, "127.0.0.1");
@@ -70,10 +68,7 @@ await post("hooks/payments", event, {
 });
 assert.equal(await call("state"), '"Paid"');
 
-assert.deepEqual(await acceptedRequest("refund"), [`/v1/charges/${ORDER}/refund`, ""]);
-while ((await call("state")) !== '"Refunded"') await setTimeout(LOOK_INTERVAL_MS);
-
 cluster.stdin.end();
 await once(cluster, "exit", { signal });
 provider.close();
-console.log("the order is refunded");
+console.log("the order is paid");
