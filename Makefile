@@ -176,7 +176,7 @@ ifneq ($(call wanted,defects),)
 endif
 
 # CI cannot afford these files of host/console/tests.
-costly_console_files = $(patsubst %,host/console/tests/%.test.js,bucket client-kills diff diff-rows large rows travel)
+costly_console_files = $(patsubst %,host/console/tests/%.test.js,bucket client-kills diff diff-rows large rows travel web-shop)
 stale_console_files = $(filter-out $(wildcard $(costly_console_files)),$(costly_console_files))
 console_files = $(or $(files),$(filter-out $(if $(ONLY),$(costly_console_files)),$(wildcard host/console/tests/*.test.js)))
 
