@@ -95,12 +95,12 @@ test("a query asks the host for its context only if it reads that", () => {
     const app = probe();
     const ann = app.user("ann");
     let hasAsked = false;
-    // The harness reads the number only to answer `current`.
+    // The harness reads the name only to answer `current`.
     app.caller = {
       ...ann,
-      get id() {
+      get name() {
         hasAsked = true;
-        return ann.id;
+        return ann.name;
       },
     };
     app.call("peek", { code });
