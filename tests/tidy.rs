@@ -239,8 +239,12 @@ fn nothing_below_the_log_depends_on_a_hash_order() {
 #[test]
 fn only_queries_know_time_zones() {
     let crate_name = concat!("ji", "ff");
-    // The catalog has a database of zones in its own bytes, so all frontends have the same one.
-    let is_allowed = within(&["host/layers/query/", "modules/catalog/shared/src/zone.rs"]);
+    // These modules have a database of zones in their own bytes, so all frontends have the same.
+    let is_allowed = within(&[
+        "host/layers/query/",
+        "modules/catalog/shared/src/zone.rs",
+        "guest-sdk/src/service/cron.rs",
+    ]);
     check_lines(|name, line| {
         let is_found = line.contains(crate_name) && !is_allowed(name);
         is_found.then(|| "a time zone".to_owned())

@@ -68,6 +68,9 @@ fn a_hook_beside_the_default_module_has_fuel_for_its_bytes() {
     let guest = Guest::built(&runtime, "shop-1.0.0.wasm");
     let Shop { mut cluster, guest, .. } =
         Shop::before_installation(&Disk::memory(), &runtime, guest);
+    let default_module = Guest::built(&runtime, "kv-1.0.0.wasm");
+    cluster.ready(&default_module);
+    assert_eq!(affected(&cluster.host(default_module.activate(None))), 1);
     cluster.ready(&guest);
     let order = PlaceCommand::Activate(ActivationRequest::new(guest.digest(), None));
     assert_eq!(affected(&cluster.host(order.at(Some(NAME)))), 1);
