@@ -135,7 +135,11 @@ fn a_script_needs_the_token_if_a_helper_of_its_visible_changes_and_not_for_other
     let asked = publish(&wider, &[]);
     let token = token_of(&asked).expect("the version shows more rows");
     asked.expect(1, &["wider access: table notes: the source of its `visible` has changed"]);
-    publish(&wider, &["--breaking", &token]).expect(0, &["activated"]);
+    let foretold = ["narrower access: table notes", "it needs the token", "activated"];
+    publish(&wider, &["--breaking", &token]).expect(0, &foretold);
+
+    let refused = cluster.frontends[0].module(&["rollback", "notes"]);
+    refused.expect(1, &["wider access", "to accept what the refusal names, add --breaking"]);
 }
 
 #[test]

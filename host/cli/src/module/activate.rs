@@ -52,7 +52,7 @@ pub struct RollbackArguments {
     name: Option<String>,
     #[command(flatten)]
     gate: GateArguments,
-    /// Confirm the loss of stored values with the token that the plan shows
+    /// Confirm wider access or a loss of stored values with the token that the plan shows
     #[arg(long, value_name = "TOKEN")]
     breaking: Option<String>,
     #[command(flatten)]
@@ -71,8 +71,8 @@ pub struct ShowArguments {
 pub(super) enum Remedy {
     Beside,
     Breaking,
-    /// The token of a rollback, which needs it only for a loss of values.
-    Loss,
+    /// The token of a rollback, which needs it only if access or stored values are at risk.
+    RollbackToken,
     Quorum,
 }
 
@@ -114,7 +114,7 @@ pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> R
         gate: arguments.gate,
         schedule: None,
         token: None,
-        remedies: &[Remedy::Loss, Remedy::Quorum],
+        remedies: &[Remedy::RollbackToken, Remedy::Quorum],
     };
 
     // A token belongs to the step between two versions, so the statement names the previous one.
@@ -246,8 +246,8 @@ impl Activation<'_> {
             Remedy::Breaking if !is_approved => {
                 Some(format!("to accept the breaking changes, add --breaking {}", plan.token()?))
             }
-            Remedy::Loss if plan.lacks_only_token && !is_approved => {
-                Some(format!("to accept a loss of values, add --breaking {}", plan.token()?))
+            Remedy::RollbackToken if plan.lacks_only_token && !is_approved => {
+                Some(format!("to accept what the refusal names, add --breaking {}", plan.token()?))
             }
             Remedy::Quorum if has_only_majority => {
                 Some("to go on with a majority of the voters, add --quorum".to_owned())

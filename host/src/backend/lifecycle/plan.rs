@@ -67,6 +67,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     }
     plan.schedules.iter().for_each(|text| rows.add("Schedule", text));
     plan.warnings.iter().for_each(|text| rows.add("Warning", text));
+    plan.narrowings.iter().for_each(|text| rows.add("Warning", format!("narrower access: {text}")));
     add_facts(&mut rows, view, &plan, target);
     rows.add("ConvertsFirst", plan.converts_first);
     rows.add("LacksOnlyToken", plan.lacks_only_token);
@@ -170,7 +171,7 @@ fn rollback(view: &MachineView, place: Option<&str>, plan: &Plan, to: &Descripti
         true => " once the migration is complete",
         false => "",
     };
-    match &plan.unreadable_on_rollback {
+    let outlook = match &plan.unreadable_on_rollback {
         Some(what) => format!(
             "not possible once a row has a value that the active version cannot read; for that \
              version, {what}"
@@ -181,7 +182,11 @@ fn rollback(view: &MachineView, place: Option<&str>, plan: &Plan, to: &Descripti
             ),
             None => format!("possible{when}"),
         },
+    };
+    if plan.narrowings.is_empty() {
+        return outlook;
     }
+    format!("{outlook}; it needs the token, because it would widen access")
 }
 
 fn time(view: &MachineView, when: ActivationTime, converts_first: bool) -> String {

@@ -223,6 +223,17 @@ impl Registry {
 }
 
 impl Review {
+    /// Returns the ways in which `next`, the version of this review, lets fewer users in than
+    /// `last`. They need no token, but the way back does. Levels below 10 compare no access.
+    pub fn narrowings(&self, last: &Installed, next: &Installed, level: Level) -> Vec<String> {
+        match &self.next {
+            Some(record) if level.has(Feature::CautiousSwaps) => {
+                access::narrowings(last, next, record)
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// Compares the version `back` with the rows that may be written after this review's version,
     /// which has the schema `schema`.
     pub fn way_back(&self, back: &Installed, schema: u32, level: Level) -> Result<Self, ViewError> {

@@ -31,6 +31,8 @@ pub struct Plan {
     pub unreadable_on_rollback: Option<String>,
     /// The changes by which a rollback needs the token after later writes.
     pub lost_on_rollback: Option<String>,
+    /// The calls and tables that lose users. With any, a rollback needs the token.
+    pub narrowings: Vec<String>,
     /// True if the version becomes active only after its tables are converted in steps.
     pub converts_first: bool,
     /// True if the token approves something, or may do so once the migration has run.
@@ -80,6 +82,7 @@ impl MachineView {
         let previous = previous.and_then(|active| registry.modules.get(&active.digest));
         let back = previous.map(|previous| review.way_back(previous, *schema, registry.level));
         let back = back.transpose().map_err(unreadable)?.unwrap_or_default();
+        let narrowings = previous.map(|last| review.narrowings(last, target, registry.level));
         let is_open = review.is_audited || review.summary(Weight::Pending).is_some();
         let passes_with = |token| {
             let approval = BreakingApproval::Token(token);
@@ -101,6 +104,7 @@ impl MachineView {
             missing: registry.missing(target),
             lacks_only_token: refusal.is_some() && token.is_some_and(passes_with),
             lost_on_rollback: back.unapproved_summary(Consent::of_rollback(registry.level)),
+            narrowings: narrowings.unwrap_or_default(),
             converts_first: review.needs_copy,
             may_need_token: is_open || !breaks.is_empty(),
             changes: review.changes,

@@ -31,6 +31,40 @@ pub(super) fn widenings(last: &Installed, next: &Installed, record: &Record) -> 
     found.into_iter().map(|text| RowChange::new(Weight::Widened, text)).collect()
 }
 
+/// Returns the ways in which a version lets fewer users in than the last one. Each is a widening
+/// for the rollback. `record` has the tables that are stored once `next` is active.
+pub(super) fn narrowings(last: &Installed, next: &Installed, record: &Record) -> Vec<String> {
+    let mut found = Vec::new();
+    let guarded = (next.description.guarded, last.description.guarded);
+    if guarded == (false, true) {
+        found.push("the module is no longer guarded, so unmarked calls need USE MODULE".to_owned());
+    }
+
+    if let (Some(old), Some(new)) = (&last.api, &next.api) {
+        for call in old.calls.iter().filter(|call| new.call(&call.name).is_some()) {
+            let what = narrowing_of_call(old, new, guarded, &call.name);
+            found.extend(what.map(|what| format!("call {}: {what}", call.name)));
+        }
+    }
+    for table in shown_tables(last) {
+        if widening(next, last, table, record).is_some() {
+            found.push(format!("table {}: SELECT may show fewer rows, or none", table.name));
+        }
+    }
+    found
+}
+
+/// Says what a call needs if it loses callers. `guarded` is that of `new`, then that of `old`.
+fn narrowing_of_call(old: &Api, new: &Api, guarded: (bool, bool), call: &str) -> Option<String> {
+    widening_of_call(new, old, guarded, call)?;
+    let needed = match new.access.get(call) {
+        Some(Access::Role(role)) => format!("the role '{role}'"),
+        _ if guarded.0 && new.access.is_empty() => "a login".to_owned(),
+        _ => "USE MODULE".to_owned(),
+    };
+    Some(format!("it loses callers, because it needs {needed} now"))
+}
+
 /// Compares the marks of a call that both versions have.
 fn widening_of_call(
     old: &Api,
@@ -118,6 +152,25 @@ mod tests {
             [false; 4],
         ];
         assert_eq!(marks.map(|old| marks.map(|new| widens(old, new))), expected);
+    }
+
+    #[test]
+    fn a_call_that_loses_callers_is_named_with_what_it_needs() {
+        for (old, new, is_guarded, call, needed) in [
+            (Some("anyone"), Some("clerks"), false, "sell", Some("the role 'clerks'")),
+            (Some("anyone"), None, false, "sell", Some("USE MODULE")),
+            (Some("anyone"), None, true, "sell", Some("a login")),
+            (None, Some("clerks"), true, "sell", Some("the role 'clerks'")),
+            (None, Some("anyone"), true, "other", Some("USE MODULE")),
+            (None, Some("anyone"), true, "sell", None),
+            (Some("clerks"), None, true, "sell", None),
+            (Some("clerks"), Some("clerks"), false, "sell", None),
+        ] {
+            let guarded = (is_guarded, is_guarded);
+            let found = narrowing_of_call(&marked(old), &marked(new), guarded, call);
+            let expected = needed.map(|it| format!("it loses callers, because it needs {it} now"));
+            assert_eq!(found, expected, "{call}: {old:?} to {new:?}");
+        }
     }
 
     #[test]

@@ -22,6 +22,24 @@ fn a_version_that_widens_access_needs_the_token_also_in_a_rollback() {
 }
 
 #[test]
+fn the_plan_names_narrower_access_whenever_the_way_back_needs_the_token() {
+    for (wide, narrow, named) in [
+        ("shown", "private", "table rows: SELECT may show fewer rows"),
+        ("shown", "own_rows", "table rows: SELECT may show fewer rows"),
+        ("guarded", "shown", "no longer guarded"),
+    ] {
+        let mut bank = Bank::filled_at(Level::TENTH, wide);
+        let narrowings = bank.plan(narrow).narrowings;
+        assert!(narrowings.concat().contains(named), "{narrow}: {narrowings:?}");
+        assert_eq!(bank.activate(narrow, Approval::Token), Ok(()), "{narrow}");
+        bank.assert_asks(wide, Approval::Rollback, "wider access");
+    }
+
+    let mut bank = Bank::filled_at(Level::TENTH, "private");
+    assert_eq!(bank.plan("shown").narrowings, [""; 0]);
+}
+
+#[test]
 fn a_deactivation_does_not_hide_that_access_widens() {
     let mut bank = Bank::filled_at(Level::TENTH, "shown");
     bank.deactivate();
