@@ -33,6 +33,12 @@ pub(super) const REVIEW_JOBS_MAX: usize = 1024;
 /// The size of those jobs at which a step ends, in bytes.
 pub(super) const REVIEW_BYTES: usize = 1 << 20;
 
+/// The number of jobs that are due next, among which an activation looks for failed ones. Like the
+/// next limit, it changes outcomes, so it belongs to level 10.
+const RETRIED_JOBS_MAX: usize = 1024;
+/// The size of those jobs at which the search ends, in bytes.
+const RETRIED_BYTES: usize = 1 << 20;
+
 /// A waiting job: work that a module has scheduled for a later time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Job {
@@ -126,6 +132,34 @@ pub fn change(
                 let id = JobId { due_us: due_us.max(now_us), since: lsn, key };
                 put(overlay, module, &Job::new(id, payload));
             }
+        }
+    }
+    Ok(())
+}
+
+/// Makes failed jobs due at once, because a version that becomes active may have mended them. It
+/// looks at the jobs in `known`, and at those that are due next. Their failures still count.
+pub fn retry_failed(
+    overlay: &mut Overlay,
+    module: &str,
+    known: &[Job],
+    lsn: Lsn,
+    now_us: u64,
+) -> Result<(), ViewError> {
+    let later = JobId { due_us: now_us.saturating_add(1), since: Lsn(0), key: Bytes::new() };
+    let scan = |range: Range<'_>| overlay.scan(range, RETRIED_JOBS_MAX, RETRIED_BYTES);
+    let next = scan_from(module, Some(&later), scan)?;
+
+    // A job that an operator aborts together with this activation keeps its full pause.
+    let paused = later.due_us..now_us.saturating_add(RETRY_PAUSE_MAX_US);
+    let failed = known.iter().chain(&next).filter(|job| job.failures > 0);
+    for waiting in failed.filter(|job| paused.contains(&job.id.due_us)) {
+        if let Some(job) = take(overlay, module, &waiting.id)? {
+            put(
+                overlay,
+                module,
+                &Job { id: JobId { due_us: now_us, since: lsn, ..job.id }, ..job },
+            );
         }
     }
     Ok(())

@@ -113,6 +113,21 @@ fn only_the_active_modules_jobs_run() {
 }
 
 #[test]
+fn from_level_10_on_an_activation_ends_the_pause_of_a_failed_job() {
+    let (first, other) = (Guest::first(), Guest::written("other", "1.0.0", 1, &[]));
+    for (level, is_due) in [(Level::NINTH, false), (Level::TENTH, true)] {
+        let mut cluster = Cluster::timed_at(&Disk::memory(), level);
+        cluster.ready(&other);
+        cluster.send(&["qjFa"]);
+        assert!(cluster.run_first() && !cluster.run_first());
+
+        assert_eq!(affected(&cluster.host(other.activate(Some(&first)))), 1);
+        assert_eq!(affected(&cluster.host(first.activate(Some(&other)))), 1);
+        assert_eq!(cluster.run_first(), is_due);
+    }
+}
+
+#[test]
 fn from_level_10_on_jobs_of_one_entry_share_an_instance() {
     for (level, counted) in [(Level::NINTH, 1), (Level::TENTH, 3)] {
         let mut cluster = Cluster::timed_at(&Disk::memory(), level);

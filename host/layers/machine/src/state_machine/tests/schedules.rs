@@ -175,6 +175,14 @@ fn a_run_that_fails_is_shown_and_the_next_time_runs() {
 }
 
 #[test]
+fn a_swap_ends_the_pause_of_a_schedule_that_has_failed() {
+    let mut office = Office::with("hourly");
+    assert_eq!((office.notes_at(7), office.failures()), (String::new(), vec![1]));
+    assert!(office.activate("stepped"));
+    assert_eq!((office.notes_at(7), office.failures()), ("7a 7b".to_owned(), vec![0]));
+}
+
+#[test]
 fn a_swap_keeps_a_time_that_is_due_and_repeats_none() {
     let mut office = Office::with("hourly");
     office.set_hour(1);
