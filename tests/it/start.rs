@@ -59,7 +59,9 @@ impl Dev {
 #[test]
 fn a_development_cluster_starts_stops_and_keeps_its_data_until_reset() {
     let dir = crate::folder();
-    let cluster = Dev::start(dir.path(), &["--frontends", "3"]);
+    // The first start names the folder with `..`, which the location of a catalog may not have.
+    let name = dir.path().file_name().expect("the folder has a name");
+    let cluster = Dev::start(&dir.path().join("..").join(name), &["--frontends", "3"]);
     // Only the first frontend compiles the catalog, which takes seconds. The others get its files.
     let [first, second, third] = [1, 2, 3].map(|number| {
         let modules = files(&dir.path().join(format!("fe{number}/meta/modules")), ".module");

@@ -88,9 +88,12 @@ async fn has_catalog_as_default(client: &mut Client) -> anyhow::Result<bool> {
 /// Creates the catalog, with a folder in `dir`. One statement does so, because a start can be
 /// interrupted.
 async fn create(client: &mut Client, dir: &Path, retention: &str) -> anyhow::Result<()> {
-    let folder = std::path::absolute(dir.join(NAME))?;
+    let folder = dir.join(NAME);
     std::fs::create_dir_all(&folder)
         .with_context(|| format!("cannot create {}", folder.display()))?;
+
+    // A location may have no part `..`, which an absolute path can still have.
+    let folder = folder.canonicalize()?;
     let folder = folder.to_str().context("the path of the directory is not UTF-8")?;
     let url = format!("file://{folder}").replace('\\', "\\\\").replace('"', "\\\"");
     let statement = format!(
