@@ -40,6 +40,8 @@ fn a_module_beside_is_checked_replaced_migrated_and_removed_while_the_catalog_st
     cluster.frontends[at].module(&["activate", "kv@1.0.0", "--beside"]).expect(0, &[]);
     assert_eq!(cell(&client, ("Kind", "beside"), "Name").as_deref(), Some("kv"));
     client.error("ROLLBACK MODULE 'kv'", "DEACTIVATE MODULE 'kv' ends its service");
+    let unnamed = cluster.frontends[at].module(&["rollback"]);
+    unnamed.expect(1, &["active before 'catalog'", "quorate module rollback kv"]);
     kv(&client, "PUT a 1; PUT b 2; PUT c 3");
     client.error("PUT a 1", "run SET module = 'kv' first");
     client.ok("CREATE DATABASE shop");

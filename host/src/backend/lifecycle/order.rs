@@ -4,7 +4,7 @@ use quorate_sql::{ActivateModule, ModuleFrom, ModuleGate, ModuleTime, RollbackMo
 use quorate_wire::{Description, Failure, errors};
 
 use super::{find, unreadable};
-use crate::state_machine::MachineView;
+use crate::state_machine::{Active, MachineView};
 use crate::types::{
     AckPolicy, ActivationRequest, ActivationTime, BreakToken, BreakingApproval, HostCommand, Lsn,
     ModuleDigest, PlaceCommand,
@@ -56,14 +56,8 @@ impl Order {
             place = active.place();
         }
         let expected = expected(view, place, wanted.from.as_ref())?;
-        let to = view.previous(place).map_err(unreadable)?.ok_or_else(|| {
-            let advice = place.map(|name| format!("; DEACTIVATE MODULE '{name}' ends its service"));
-            let message = format!(
-                "there is nothing to roll back to: no module was active before the present one{}",
-                advice.unwrap_or_default()
-            );
-            Failure::of(errors::UNUSABLE_MODULE, message)
-        })?;
+        let to =
+            view.previous(place).map_err(unreadable)?.ok_or_else(|| no_previous(view, place))?;
         if let Some(named) = &wanted.to
             && find(view, named)?.manifest.digest != to
         {
@@ -85,6 +79,24 @@ impl Order {
     pub fn command(&self) -> HostCommand {
         PlaceCommand::Activate(self.request.clone()).at(self.place())
     }
+}
+
+/// Returns the error for a rollback in a place that has had no earlier module.
+fn no_previous(view: &MachineView, place: Option<&str>) -> Failure {
+    let present = view.place(place).active.as_ref();
+    let present = present.map_or_else(|| "now".to_owned(), |it| format!("'{}'", it.name()));
+    let beside = view.active_modules().find_map(Active::place);
+    let advice = match (place, beside) {
+        (Some(name), _) => format!("; DEACTIVATE MODULE '{name}' ends its service"),
+        (None, Some(other)) => format!(
+            "; to roll back another module than the default one, name it, as in ROLLBACK MODULE \
+             '{other}' or `quorate module rollback {other}`"
+        ),
+        (None, None) => String::new(),
+    };
+    let message =
+        format!("there is nothing to roll back to: no module was active before {present}{advice}");
+    Failure::of(errors::UNUSABLE_MODULE, message)
 }
 
 /// Returns whether a statement about the module `name` is for the place beside the default module:
