@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_wire::api::call_of_command;
+use quorate_wire::layout::QUEUED_JOBS;
 use quorate_wire::{Codec, Failure, Finding, Limits, Reply};
 
 use super::abi::CheckPage;
@@ -249,7 +250,7 @@ impl EntryRun {
             Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Job,
-                None,
+                Some(key),
                 context,
                 |live, exports| exports.run_job(live, key, payload),
                 |()| Ok(0),
@@ -332,19 +333,20 @@ impl EntryRun {
     }
 
     /// Makes one call under a savepoint. `check` may reject a result. Otherwise it returns the
-    /// number of bytes that are held until the entry is done.
+    /// number of bytes that are held until the entry is done. `input` is a command, or a job's key.
     fn run<T>(
         &mut self,
         overlay: &mut Overlay,
         mode: Mode,
-        command: Option<&[u8]>,
+        input: Option<&[u8]>,
         context: EntryContext,
         call: impl FnOnce(&mut RunningInstance, &Exports) -> wasmtime::Result<Answer<T>>,
         check: impl FnOnce(&T) -> Result<usize, ImportError>,
     ) -> Result<Result<(T, Effects), Outcome>, Fault> {
         let origin = Origin::Entry(context.lsn, context.time_us);
         let (lsn, index) = (context.lsn.0, context.index);
-        let at = At { lsn, index, export: mode.export(), origin, command };
+        let (command, job_key) = if mode == Mode::Job { (None, input) } else { (input, None) };
+        let at = At { lsn, index, export: mode.export(), origin, command, job_key };
         let module = Arc::clone(&self.module);
         let program = &module.compiled()?.apply;
         let granted = self.call_fuel(command.map_or(0, <[u8]>::len)).min(self.fuel_left);
@@ -461,12 +463,17 @@ struct At<'c> {
     export: &'static str,
     origin: Origin,
     command: Option<&'c [u8]>,
+    job_key: Option<&'c [u8]>,
 }
 
 impl At<'_> {
-    /// Returns the export, and for a command of a service also the name of its function. No
-    /// backtrace has that name, because the function is inlined.
+    /// Returns the export, and for a service also the name of the command's function or the job's
+    /// queue. No backtrace has that name, because the function is inlined.
     fn call_name(&self, module: &Module) -> String {
+        if let Some(queued) = self.job_key.and_then(|key| key.strip_prefix(QUEUED_JOBS)) {
+            let queue = queued.split(|byte| *byte == b':').next().unwrap_or_default();
+            return format!("{} {}", self.export, queue.escape_ascii());
+        }
         let declared = module.api().and_then(|api| api.call(&call_of_command(self.command?)?));
         match declared {
             Some(call) => format!("{} {}", self.export, call.name),

@@ -206,6 +206,17 @@ fn a_job_is_put_with_the_outcome_and_runs_like_a_command() {
 }
 
 #[test]
+fn the_log_names_the_queue_of_a_job_that_traps() {
+    let module = module();
+    let mut run = EntryRun::new(&module, module.description().limits, PREFIX.into());
+    let key = b"\xffqueue:cron.report:@daily";
+    assert_eq!(run.run_job(&mut Overlay::default(), context(), key, b"Px"), Ok(Err(ABORTED)));
+
+    let lines = module.compiled().unwrap().apply.log.lines();
+    assert!(lines.iter().any(|line| line.text.starts_with("run-job cron.report: ")), "{lines:?}");
+}
+
+#[test]
 fn events_come_with_the_outcome_and_go_with_a_failure() {
     let mut entry = Entry::new();
     let (outcome, Effects { events, .. }) = entry.try_apply("exyz").unwrap();
