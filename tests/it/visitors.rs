@@ -174,6 +174,38 @@ fn the_key_of_a_visitor_is_a_secret_that_holds_at_each_frontend_and_address() {
     assert_eq!(sign(at(1, "127.0.1.2"), SECRET, 9).body["number"], 1);
     assert_eq!(sign(at(0, "127.0.1.1"), OTHER_SECRET, 1).body["number"], 2);
     assert_eq!(sign(at(0, "127.0.1.1"), "page", 1).error(), (400, "INVALID_ARGUMENT"));
+
+    for (key, status) in [
+        ("quorate-1799496000-c2a7e1d4-93b0-4f6e-a851-7d20b94c3e6f.1", 200),
+        ("019A3C5E-79B0-7CC3-98C4-DC0C0C07398F", 200),
+        ("5d0e7a91c3b8f2640a1e9d7c35b86f42.0", 200),
+        ("00000000-0000-0000-0000-000000000000", 400),
+        ("00000000-0000-4000-8000-000000000001", 400),
+        ("00000000000000000000001799496123", 400),
+        ("3FA85F64-5717-4562-B3FC-2C963F66AFA6", 400),
+        ("quorate-1799496000-6ba7b810-9dad-11d1-80b4-00c04fd430c8", 400),
+    ] {
+        let answer = at(0, "127.0.1.1").with("Idempotency-Key", key).call("sign", &text("a"));
+        assert_eq!(answer.status, status, "{key}");
+    }
+}
+
+#[test]
+fn a_refusal_names_the_limit_for_visitors_and_betrays_no_private_call() {
+    let (_dir, cluster) = start(1, &[]);
+    let visitor = visitor(&cluster.frontends[0], "127.0.1.1");
+    let refusal = |call: &str| visitor.ask("POST", call, "").body;
+    assert_eq!(refusal("erase"), refusal("unknown"));
+
+    let large = visitor.call("sign", &text(&"a".repeat(256 << 10)));
+    assert_eq!(large.error(), (413, "TOO_LARGE"));
+    assert!(large.body["message"].to_string().contains("without a login"), "{}", large.body);
+}
+
+#[test]
+fn a_frontend_that_takes_no_visitors_asks_for_a_login() {
+    let (_dir, cluster) = start(1, &[("max_visitor_calls", 0)]);
+    assert_eq!(visitor(&cluster.frontends[0], "127.0.1.1").ask("POST", "whoami", "").status, 401);
 }
 
 #[test]

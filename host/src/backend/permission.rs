@@ -156,7 +156,11 @@ pub fn check_call(
     call: &str,
 ) -> Result<(), Failure> {
     match CallMarks::of(&active.module) {
-        Some(marks) => marks.check(view.accounts(), &view.accounts().admit(caller)?, call),
+        Some(marks) => {
+            let checked = marks.check(view.accounts(), &view.accounts().admit(caller)?, call);
+            // A visitor gets the same words as for a call that does not exist.
+            checked.or_else(|refusal| privileges::check_login(caller).and(Err(refusal)))
+        }
         None => check_module(view, caller, active),
     }
 }

@@ -41,7 +41,7 @@ use crate::session::credentials::{Peer, challenged, is_visitor};
 use crate::session::front::Front;
 use crate::session::trace::{TimedStage, Trace};
 use crate::session::web::{self, Listener, Replied, dispatch, response_of};
-use crate::session::{FrontendServices, HttpReply, Sessions, Verdict, WatchClient, signpost};
+use crate::session::{FrontendServices, HttpReply, Verdict, WatchClient, signpost};
 
 /// The status for clients whose address is not trusted.
 const FORBIDDEN: u16 = 403;
@@ -138,7 +138,7 @@ async fn reply(
     if oauth::asks_for_token(&parts) {
         return Ok((oauth::answer(services.sessions(), peer, &parts, body).await, None));
     }
-    let logged_in = log_in_unless_visitor(services.sessions(), peer, &parts).await?;
+    let logged_in = log_in_unless_visitor(services, peer, &parts).await?;
     drop(logging_in);
     let Some((login, user)) = logged_in else {
         return Box::pin(visitors::reply(services, peer, (parts, body), memory)).await;
@@ -164,12 +164,16 @@ async fn reply(
 
 /// Returns the login and the user for whom it acts, or `None` for a visitor of a public module.
 async fn log_in_unless_visitor(
-    sessions: &Sessions,
+    services: &dyn FrontendServices,
     peer: &Peer,
     request: &Parts,
 ) -> Result<Option<(Login, Option<u64>)>, Failure> {
-    let (headers, path) = (&request.headers, request.uri.path());
-    let may_visit = || is_visitor(sessions, peer, headers) && sessions.has_public_calls(path);
+    let (sessions, headers, path) = (services.sessions(), &request.headers, request.uri.path());
+    let may_visit = || {
+        is_visitor(sessions, peer, headers)
+            && services.config().visitor_limits().calls > 0
+            && sessions.has_public_calls(path)
+    };
     if may_visit() {
         return Ok(None);
     }

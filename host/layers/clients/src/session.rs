@@ -119,7 +119,7 @@ pub use transaction::TransactionDemands;
 pub(crate) use user_memory::UploadCharge;
 pub use user_memory::UserMemory;
 use variables::{SessionValues, Values};
-pub(crate) use visitors::{VISITOR_BODY_BYTES_MAX, Visit, visitor_login};
+pub(crate) use visitors::{VISITOR_BODY_BYTES_MAX, Visit, visitor_body_too_large, visitor_login};
 pub use watch::{Delivery, LiveQuery, LiveResult, LiveResults, QueryKind, Subscription};
 pub(crate) use watch::{WATCH_PATH, WatchAnswer, WatchClient};
 

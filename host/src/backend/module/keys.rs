@@ -13,8 +13,15 @@ use crate::types::{CallOrder, Feature, IdempotencyKey, Lsn, Outcome};
 /// Maximum length of a key, in bytes.
 const KEY_BYTES_MAX: usize = 255;
 
-/// The hexadecimal digits by which a name counts as random: those of a UUID.
-const RANDOM_DIGITS_MIN: usize = 32;
+/// The number of hexadecimal digits in a UUID.
+const UUID_DIGITS: usize = 32;
+/// The examples of Swagger UI, of the IETF's draft on this header, and of many manuals. They have
+/// the form of random UUIDs.
+const EXAMPLE_UUIDS: [&str; 3] = [
+    "3fa85f6457174562b3fc2c963f66afa6",
+    "8e03978e40d543e8bc936894a57f9324",
+    "550e8400e29b41d4a716446655440000",
+];
 
 /// The status of the answer to a key that may be forgotten, as of each unknown outcome.
 pub(super) const EXPIRED_STATUS: u16 = 500;
@@ -32,20 +39,33 @@ fn unreadable(reason: impl ToString) -> Failure {
     Failure::of(errors::OUTCOME_UNKNOWN, reason.to_string())
 }
 
-/// Checks that nobody can guess the key of a visitor, or the client in its order.
+/// Returns whether a name has a UUID of version 4 or 7, or the 32 digits without dashes and without
+/// a version that the client for TypeScript makes.
+fn is_random(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let groups: Vec<&str> = name.split(|letter: char| !letter.is_ascii_hexdigit()).collect();
+    let uuids = groups.windows(5).filter(|uuid| {
+        uuid.iter().map(|group| group.len()).eq([8, 4, 4, 4, 12]) && uuid[2].starts_with(['4', '7'])
+    });
+    let undashed = groups.windows(1).filter(|group| group[0].len() == UUID_DIGITS);
+
+    // A padded counter has one digit in most places, which chance all but never gives.
+    uuids.chain(undashed).map(|groups| groups.concat()).any(|digits: String| {
+        let is_padded = digits.chars().any(|digit| digits.matches(digit).count() > UUID_DIGITS / 2);
+        !is_padded && !EXAMPLE_UUIDS.contains(&digits.as_str())
+    })
+}
+
+/// Checks that the key of a visitor, and the client in its order, have the form of a secret.
 ///
 /// All visitors are one user, so only these names keep their answers and their orders apart. An
 /// address could not: an office shares one, and a repetition may come from another.
 fn check_secrecy(key: &str, order: Option<&CallOrder>) -> Result<(), Failure> {
-    let is_random = |name: &str| {
-        let mut parts = name.split(|letter: char| !letter.is_ascii_hexdigit() && letter != '-');
-        parts.any(|part| part.bytes().filter(u8::is_ascii_hexdigit).count() >= RANDOM_DIGITS_MIN)
-    };
     if is_random(key) && order.is_none_or(|order| is_random(&order.client)) {
         return Ok(());
     }
     let message = "without a login, an Idempotency-Key and a Quorate-Order must each contain a \
-                   random UUID, so that no other visitor can guess them";
+                   new UUID of version 4 or 7, so that no other visitor can guess them";
     Err(Failure::of(errors::INVALID_ARGUMENT, message))
 }
 

@@ -20,7 +20,7 @@ use crate::session::credentials::CheckedClient;
 use crate::session::trace::Trace;
 use crate::session::{
     Audit, Call, Consistency, HttpReply, SentKey, Sessions, StatementContext,
-    VISITOR_BODY_BYTES_MAX, Visit,
+    VISITOR_BODY_BYTES_MAX, Visit, visitor_body_too_large,
 };
 use crate::types::EventPosition;
 
@@ -94,8 +94,7 @@ impl StreamedRequest for CallRequest {
 /// Holds the message of a visitor to the limits that a body has over HTTP.
 async fn count_message(visit: &Visit, request: &CallRequest) -> Result<(), Failure> {
     if request.json.len() > VISITOR_BODY_BYTES_MAX {
-        let message = format!("a call without a login has at most {VISITOR_BODY_BYTES_MAX} bytes");
-        return Err(Failure::of(errors::TOO_LARGE, message));
+        return Err(visitor_body_too_large());
     }
     visit.count_body(&request.call, &request.json).await
 }

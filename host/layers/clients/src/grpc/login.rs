@@ -148,6 +148,7 @@ async fn admit(
     let may_visit = || {
         head.uri.path() == VISITORS_PATH
             && credentials::is_visitor(sessions, &peer, &head.headers)
+            && services.config().visitor_limits().calls > 0
             && sessions.backend().active_modules(&visitor_login().caller).iter().any(is_public)
     };
     if !may_visit() {

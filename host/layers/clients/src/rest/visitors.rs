@@ -18,7 +18,8 @@ use crate::query::Memory;
 use crate::session::credentials::Peer;
 use crate::session::web::{Replied, dispatch};
 use crate::session::{
-    FrontendServices, HttpReply, VISITOR_BODY_BYTES_MAX, Verdict, WatchClient, visitor_login,
+    FrontendServices, HttpReply, VISITOR_BODY_BYTES_MAX, Verdict, WatchClient,
+    visitor_body_too_large, visitor_login,
 };
 
 /// The time in which the whole body must arrive.
@@ -55,7 +56,11 @@ async fn reply_within_limits(
     let mut held = user_memory.upload(VISITOR_BODY_BYTES_MAX, BODY_BYTES_FREE);
     let body = timeout(BODY_TIMEOUT, receive(body, &parts.headers, &mut held, BODY_TIMEOUT)).await;
     let late = |_| Failure::of(errors::BUSY, "the body came too slowly; send it again");
-    let request = module_request(parts, body.map_err(late)??);
+    let body = match body.map_err(late)? {
+        Err(failure) if errors::MEMORY_LIMIT.is(&failure) => return Err(visitor_body_too_large()),
+        body => body?,
+    };
+    let request = module_request(parts, body);
     let name = request.path.rsplit('/').next().unwrap_or_default();
     visit.count_body(name, &request.body).await?;
 

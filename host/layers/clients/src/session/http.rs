@@ -166,14 +166,11 @@ impl Session {
         self.sessions.note(began, answered.is_err());
         let ended = Ended { began, error: 0, rows: 0, is_query: false, statement };
         let user = self.identity.caller().id;
-        self.sessions.audit_answer(user, &answered, || self.audit_event(&ended));
+        self.sessions.note_answer(user, &answered, || self.audit_event(&ended));
         let verdict = receipt.verdict_on(&answered);
         let reply = match answered {
             Ok((reply, _)) => reply,
-            Err(failure) if user == VISITOR && errors::BUSY.is(&failure) => {
-                self.sessions.visitors.note_full_share();
-                HttpReply::too_many_requests(&failure)
-            }
+            Err(failure) if is_full_share(user, &failure) => HttpReply::too_many_requests(&failure),
             Err(failure) => self.sessions.http_failure(path, failure).await,
         };
         reply.judged(path, verdict)
@@ -254,6 +251,11 @@ impl Session {
         self.store("module", name.into());
         Ok(Some(within))
     }
+}
+
+/// Returns whether the backend has had no room for the request of a visitor.
+fn is_full_share(user: u64, failure: &Failure) -> bool {
+    user == VISITOR && errors::BUSY.is(failure)
 }
 
 fn order_in(header: &str) -> Result<CallOrder, Failure> {
@@ -349,12 +351,16 @@ impl Sessions {
             Err(failure) => Err(failure),
         };
         let answered = answer.and_then(|answer| http_reply(answer, Effect::Possible));
-        self.audit_answer(user, &answered, event);
+        self.note_answer(user, &answered, event);
         answered.map(|(reply, _)| reply)
     }
 
-    /// Adds the end of a request to its event, and records that in the audit log.
-    fn audit_answer(&self, user: u64, answered: &Answered, event: impl FnOnce() -> AuditEvent) {
+    /// Records the end of a request in the visitors' metric, and with its event in the audit log.
+    fn note_answer(&self, user: u64, answered: &Answered, event: impl FnOnce() -> AuditEvent) {
+        if answered.as_ref().is_err_and(|failure| is_full_share(user, failure)) {
+            self.visitors.note_full_share();
+        }
+
         if !self.audit().is_on() || !self.visitors.is_audited(user) {
             return;
         }

@@ -122,6 +122,14 @@ pub(crate) fn visitor_login() -> Login {
     }
 }
 
+/// Returns the refusal of a body over [`VISITOR_BODY_BYTES_MAX`].
+pub(crate) fn visitor_body_too_large() -> Failure {
+    let message = format!(
+        "a request without a login has at most {VISITOR_BODY_BYTES_MAX} bytes; send less, or log in"
+    );
+    Failure::of(errors::TOO_LARGE, message)
+}
+
 impl Sessions {
     /// Admits a request of a visitor, and counts it as one call.
     ///

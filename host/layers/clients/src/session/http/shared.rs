@@ -17,7 +17,7 @@ use serde_json::value::RawValue;
 use tokio::task::coop::consume_budget;
 
 use super::verdict::Verdict;
-use super::{HttpReply, UNKNOWN, http_reply};
+use super::{HttpReply, UNKNOWN, http_reply, is_full_share};
 use crate::session::execute::Ended;
 use crate::session::running::Effect;
 use crate::session::{
@@ -176,10 +176,13 @@ impl Session {
         let answered = answer.and_then(|answer| http_reply(answer, Effect::Possible));
         let ended = Ended { began, error: 0, rows: 0, is_query: false, statement: &statement };
         let user = self.identity.caller().id;
-        self.sessions.audit_answer(user, &answered, || self.audit_event(&ended));
+        self.sessions.note_answer(user, &answered, || self.audit_event(&ended));
         let verdict = receipt.verdict_on(&answered);
         match answered {
             Ok((reply, _)) => (reply, verdict),
+            Err(failure) if is_full_share(user, &failure) => {
+                (HttpReply::too_many_requests(&failure), verdict)
+            }
             Err(failure) => (Box::pin(self.sessions.failure_of(module, failure)).await, verdict),
         }
     }

@@ -4,6 +4,7 @@ use tokio::time::advance;
 
 use super::*;
 use crate::session::fake::Fake;
+use crate::session::{Audit, StatementContext, Verdict};
 
 const LIMITS: VisitorLimits =
     VisitorLimits { calls: 100, calls_per_address: 10, streams: 3, streams_per_address: 2 };
@@ -67,6 +68,20 @@ async fn visitors_leave_most_sessions_to_users() {
     }
     assert!(visits[1].is_ok() && visits[2].is_err(), "an address has two places");
     assert_eq!(visits.iter().flatten().count(), 16);
+}
+
+#[tokio::test]
+async fn a_call_that_finds_the_share_full_has_not_run_and_is_counted() {
+    let (_fake, sessions) = Fake::sessions(64);
+    let (login, now) = (visitor_login(), Instant::now());
+    let context =
+        StatementContext { caller: login.caller.clone(), ..StatementContext::without_session(now) };
+    let event = || Audit::event_of_call(at("10.0.0.1"), &login, ("shop", "sign"), now.into_std());
+
+    let full = Err(Failure::of(errors::BUSY, "full"));
+    let failure = sessions.execute_call(context, full, event).await.unwrap_err();
+    assert_eq!(Verdict::of_failure(&failure), Verdict::Retry);
+    assert!(sessions.visitors.metrics().contains(r#"{limit="share"} 1"#));
 }
 
 #[tokio::test(start_paused = true)]
