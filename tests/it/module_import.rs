@@ -67,19 +67,61 @@ fn a_mended_file_goes_on_and_a_known_or_changed_one_runs_no_row() {
     let whole = with_line("aida,1200,ann");
     let from_spreadsheet = format!("\u{feff}{}", whole.replace(',', ";").replace('\n', "\r\n"));
     import("a.csv", &from_spreadsheet).expect(0, &["imported 300 rows", "after the 1200"]);
-    import("a.csv", &whole).expect(0, &["all 1500 rows", "were imported before"]);
-    import("copy.csv", &whole).expect(0, &["were imported before"]);
+    import("a.csv", &whole).expect(0, &["was imported before, with 1500 rows"]);
+    import("copy.csv", &whole).expect(0, &["was imported before"]);
 
-    let changed = ["1500 rows were imported from a file with this name or this first row"];
+    let changed = ["took 1500 rows from a file with this name, or from a file with this first row"];
     import("a.csv", &whole.replace(",9,ann", ",9,bob")).expect(1, &changed);
     import("a.csv", &format!("{HEADER}{}", rows(1..1600))).expect(1, &changed);
     import("short.csv", &format!("{HEADER}{}", rows(0..10))).expect(1, &changed);
     assert_eq!(count(frontend), 1500);
 
     let mut next = saved(frontend, &dir.path().join("a.csv"), &seat(2000).to_string());
-    Ended::of(next.args(["--again", "may"])).expect(0, &["imported 1 rows"]);
-    Ended::of(&mut next).expect(0, &["were imported before"]);
+    Ended::of(next.args(["--again", "may"])).expect(0, &["imported 1 row of"]);
+    Ended::of(&mut next).expect(0, &["was imported before"]);
     assert_eq!(count(frontend), 1501);
+}
+
+#[test]
+fn an_import_that_cannot_begin_names_the_cause() {
+    let (cluster, dir) = (Cluster::start(1), crate::folder());
+    let (frontend, file) = (&cluster.frontends[0], dir.path().join("a.csv"));
+    let mut import = saved(frontend, &file, &format!("{HEADER}aida,x,ann\n"));
+    Ended::of(&mut import).expect(1, &["'seats': no active", "name an active service"]);
+
+    publish(frontend, modules::SEATS, "1.0.0");
+    Ended::of(&mut import).expect(1, &["line 2", "has imported nothing"]);
+    Ended::of(&mut command(&frontend.rpc(), "absent", &file)).expect(2, &["USE MODULE"]);
+
+    let from_input = |numbers: Range<u32>| {
+        fs::write(&file, format!("{HEADER}{}", rows(numbers))).expect("the file is written");
+        let mut import = command(&frontend.rpc(), "reserve", Path::new("-"));
+        import.stdin(fs::File::open(&file).expect("the file exists"));
+        String::from_utf8(import.output().expect("the program runs").stderr).expect("it is text")
+    };
+    from_input(0..1);
+    let errors = from_input(1..2);
+    assert!(errors.contains("took 1 row from standard input"), "{errors}");
+}
+
+#[test]
+fn an_import_passes_a_first_endpoint_without_a_leader() {
+    // A frontend of another cluster stands for one that is cut off.
+    let (mut broken, healthy, dir) = (Cluster::start(3), Cluster::start(1), crate::folder());
+    let [leader, other, left] = broken.leader_and_followers();
+    publish(&healthy.frontends[0], modules::SEATS, "1.0.0");
+    publish(&broken.frontends[leader], modules::SEATS, "1.0.0");
+    broken.frontends[leader].kill();
+    broken.frontends[other].kill();
+    eventually("the frontend knows that it has no leader", || {
+        let answer = seats(&broken.frontends[left]).try_call("taken", &json!({"show": "aida"}))?;
+        (answer.status == 503).then_some(())
+    });
+
+    let endpoints = format!("{},{}", broken.frontends[left].rpc(), healthy.frontends[0].rpc());
+    let file = dir.path().join("a.csv");
+    fs::write(&file, format!("{HEADER}{}", rows(0..3))).expect("the file is written");
+    Ended::of(&mut command(&endpoints, "reserve", &file)).expect(0, &["imported 3 rows"]);
 }
 
 #[test]

@@ -89,8 +89,11 @@ pub(super) async fn command_of(
     let service = openapi::fetch(endpoints, connector, module).await?;
     let Some(command) = service.commands().find(|call| call.name == name).cloned() else {
         let names: Vec<_> = service.commands().map(|call| call.name.as_str()).collect();
-        let error = anyhow!("'{module}' has no command '{name}', but these: {}", names.join(", "));
-        return Err(Exit::usage(error));
+        let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+        return Err(Exit::usage(anyhow!(
+            "'{module}' has no command '{name}' that you may call; you may call {names}\n\
+             hint: a command needs the role of its mark, or else the privilege USE MODULE"
+        )));
     };
     Ok((command, service.types))
 }

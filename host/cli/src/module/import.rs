@@ -62,13 +62,17 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
     table::print(&if total == 0 {
         format!("{file} has no rows")
     } else if earlier == total {
-        format!("all {total} rows of {file} were imported before; {AGAIN}")
+        format!("{file} was imported before, with {}; {AGAIN}", counted(total))
     } else if earlier > 0 {
-        format!("imported {} rows of {file}, after the {earlier} from before", total - earlier)
+        format!("imported {} of {file}, after the {earlier} from before", counted(total - earlier))
     } else {
-        format!("imported {total} rows of {file}")
+        format!("imported {} of {file}", counted(total))
     })?;
     Ok(())
+}
+
+fn counted(rows: u64) -> String {
+    if rows == 1 { "1 row".to_owned() } else { format!("{rows} rows") }
 }
 
 /// Returns the bytes of the input, and a bar that follows them.
@@ -163,24 +167,28 @@ impl Import<'_> {
             "the cluster no longer has the rows of this run, as after a restore; run the same \
              command again"
         );
+        let is_piped = self.arguments.file == Path::new("-");
+        let source = if is_piped { "standard input" } else { "a file with this name" };
+        let imported = counted(count);
         ensure!(
             rows.skip_to(count)? == Some(progress),
-            "{count} rows were imported from a file with this name or this first row, and this \
-             file does not begin with the same rows\n\
+            "an earlier import took {imported} from {source}, or from a file with this first row, \
+             and this input does not begin with the same rows\n\
              hint: to go on, undo the changes of those rows, or move the rows that are left to a \
              file with a new name\n\
-             hint: if the file has other data, {AGAIN}"
+             hint: if the input has other data, {AGAIN}"
         );
         self.done = progress;
-        self.bar.set_message(format!("{count} rows"));
+        self.bar.set_message(imported);
         Ok(())
     }
 
     fn way_on(&self) -> String {
-        let count = self.done.rows;
-        format!(
-            "hint: the {count} rows before it are imported. Mend or remove that row, and run the \
-             same command again"
-        )
+        let imported = match self.done.rows {
+            0 => "this run has imported nothing".to_owned(),
+            1 => "the row before it is imported".to_owned(),
+            count => format!("the {count} rows before it are imported"),
+        };
+        format!("hint: {imported}. Mend or remove that row, and run the same command again")
     }
 }

@@ -1,10 +1,13 @@
 //! Reads the interface of an active module from its OpenAPI document, which each user of the module
 //! may fetch.
 
+use std::time::{Duration, Instant};
+
 use anyhow::{Context, anyhow};
 use quorate::outside::{Client, Options, Trust};
-use quorate_wire::Api;
+use quorate_refusal::{failure_in, is_transient, refusal};
 use quorate_wire::api::{Call, Field, NamedType, Shape, TypeKind};
+use quorate_wire::{Api, Failure, errors};
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::Value;
 
@@ -14,6 +17,9 @@ use crate::client::{Connector, Endpoints, port};
 use crate::login::Access;
 use crate::module::TIMEOUT;
 
+/// The time for which the endpoints are asked in turn, and the pause between two attempts.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// Maximum size of a document in bytes.
 const DOCUMENT_BYTES_MAX: usize = 64 << 20;
 /// The paragraph that release 0.6.0 appends to the description of a wide integer.
@@ -30,7 +36,25 @@ pub(super) async fn fetch(
         return Err(Exit::usage(error));
     }
 
-    let mut client = endpoints.reach(connector).await?;
+    let mut fetched = fetch_at(endpoints.reach(connector).await?, connector, name).await;
+    let (mut addresses, deadline) = (endpoints.listed()?, Instant::now() + RETRY_TIMEOUT);
+    // Without a failure from a frontend, the fault is one of the setup, and would not pass.
+    let may_pass = |exit: &Exit| failure_in(&exit.error).is_some() && is_transient(&exit.error);
+    while fetched.as_ref().is_err_and(may_pass) && Instant::now() < deadline {
+        tokio::time::sleep(RETRY_PAUSE).await;
+        addresses.rotate_left(1);
+        if let Ok(client) = connector.connect(&addresses[0]).await {
+            fetched = fetch_at(client, connector, name).await;
+        }
+    }
+    fetched
+}
+
+async fn fetch_at(
+    mut client: crate::client::Client,
+    connector: &Connector,
+    name: &str,
+) -> Result<Service, Exit> {
     // Release 0.6.0 tells `rest_port` here only to operators, but its console tells it to anybody.
     let http_port = port(&mut client, "http_port", TIMEOUT).await?;
     let address = client.address();
@@ -47,9 +71,17 @@ pub(super) async fn fetch(
     let (status, document) = get(&http, &url, |request| login.add_to(request)).await?;
     if !status.is_success() {
         let reason = document["message"].as_str().or(document["error"]["message"].as_str());
-        let reason = reason.unwrap_or(status.as_str());
+        let mut reason = reason.map_or_else(|| format!("status {status}"), str::to_owned);
+        // The default module may have answered, in words about a path.
+        if status == StatusCode::NOT_FOUND {
+            reason = format!("no active service has this name ({reason})");
+        }
+        let message = format!("cannot get the types of '{name}': {reason}");
+        if status == StatusCode::SERVICE_UNAVAILABLE {
+            return Err(refusal(&Failure::of(errors::BUSY, message)).into());
+        }
         let hint = "name an active service that you may use; see `quorate module list`";
-        return Err(anyhow!("cannot get the types of '{name}': {reason}\nhint: {hint}").into());
+        return Err(anyhow!("{message}\nhint: {hint}").into());
     }
     let api = Reader { schemas: &document["components"]["schemas"] }.api(&document);
     let api = api.with_context(|| {

@@ -160,6 +160,13 @@ impl Rows {
                     let line = lines.number;
                     let cells = splitter.split(&text, || lines.read());
                     let cells = cells.with_context(|| format!("line {line}"))?;
+                    let last = lines.number;
+                    ensure!(
+                        last == line || !is_several_rows(&cells, splitter.separator, columns),
+                        "line {line}: quotes join the lines up to {last} into one row, but each is \
+                         a row by itself. Put a cell with a quote in quotes, and write its quote \
+                         twice. If it is one row, save the file with another separator"
+                    );
                     if count_filled(&cells) > 0 {
                         return Ok(Some((line, columns.arguments(line, &cells)?)));
                     }
@@ -168,6 +175,16 @@ impl Rows {
             }
         }
     }
+}
+
+/// Returns whether each line of a row would be a valid row without the quotes, as between two stray
+/// ones. With one column any text would be, so that shows nothing.
+fn is_several_rows(cells: &[String], separator: u8, columns: &Columns) -> bool {
+    let separator = char::from(separator).to_string();
+    cells.join(separator.as_str()).split('\n').all(|line| {
+        let cells: Vec<String> = line.split(separator.as_str()).map(str::to_owned).collect();
+        cells.len() > 1 && columns.arguments(0, &cells).is_ok()
+    })
 }
 
 fn count_filled(cells: &[String]) -> usize {

@@ -108,10 +108,19 @@ fn a_row_that_could_be_misread_is_refused_with_its_line_and_column() {
         ("1,a,1,,[7", "column 5 (tags): '[7' is no JSON"),
         ("1,\"a,1,,\n2,b,1,,", "line 2: the quote in column 2 is not closed"),
         ("1,\"a,1,,\n2,\"b,1,,", "line 2: column 2 has a stray quote"),
+        ("1,\"5 inch,1,,\n2,b,1,,\n3,7\",1,,", "line 2: quotes join the lines up to 4"),
         (HEADER, "line 2 repeats the header"),
     ] {
         let error = read(format!("{HEADER}{row}")).unwrap_err();
         assert!(error.contains(expected), "{row}: {error}");
+    }
+}
+
+#[test]
+fn a_cell_of_several_lines_is_taken_unless_each_line_is_a_row() {
+    for cell in ["Main Street 5\nBern, left, top", "ends with a break\n"] {
+        let progress = read(format!("id,paid,guestName\n1,1,\"{cell}\"\n"));
+        assert_eq!(progress.map(|progress| progress.rows), Ok(1), "{cell}");
     }
 }
 
