@@ -99,7 +99,9 @@ struct Import<'a> {
 
 impl Import<'_> {
     async fn send_all(&mut self, mut rows: Rows) -> anyhow::Result<()> {
-        let Some(first) = rows.batch(1).first().map(|row| row.progress) else { return rows.end() };
+        let Some(first) = rows.batch(1).first().map(|row| row.progress) else {
+            return self.end(rows);
+        };
         let names = self.names(first);
 
         let mut size = BATCH_CALLS_MAX;
@@ -135,6 +137,11 @@ impl Import<'_> {
                 BatchAnswer::Undone { position, .. } => size = position - position / 10,
             }
         }
+        self.end(rows)
+    }
+
+    /// Fails if a bad row has ended the rows before the end of the file.
+    fn end(&self, mut rows: Rows) -> anyhow::Result<()> {
         rows.end().map_err(|error| anyhow!("{error:#}\n{}", self.way_on()))
     }
 

@@ -122,6 +122,7 @@ fn from_level_10_on_an_activation_ends_the_pause_of_a_failed_job() {
         assert!(cluster.run_first() && !cluster.run_first());
 
         assert_eq!(affected(&cluster.host(other.activate(Some(&first)))), 1);
+        cluster.host(first.acknowledge(1));
         assert_eq!(affected(&cluster.host(first.activate(Some(&other)))), 1);
         assert_eq!(cluster.run_first(), is_due);
     }
