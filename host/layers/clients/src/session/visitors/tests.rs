@@ -87,6 +87,6 @@ async fn a_call_that_finds_the_share_full_has_not_run_and_is_counted() {
 #[tokio::test(start_paused = true)]
 async fn only_visitors_run_out_of_lines_in_the_audit_log() {
     let visitors = Visitors::new();
-    let lines = |user| (0..1000).filter(|_| visitors.is_audited(user)).count();
+    let lines = |user| (0..1000).map(|_| u32::from(visitors.is_audited(user))).sum::<u32>();
     assert_eq!([lines(VISITOR), lines(7)], [101, 1000]);
 }
